@@ -50,7 +50,7 @@ func subcommands(a *app) []*cobra.Command {
 		newRecoverCommand(a),
 		newVersionCommand(a),
 		newInternalCommand(a),
-	}, sweepCommands(a), scheduleCommands(a), lendCommands(a))
+	}, sweepCommands(a), scheduleCommands(a), lendCommands(a), webhookCommands(a), upgradeCommands(a), labCommands(a), ciCommands(a))
 }
 
 // newRootCommand is the whole command tree. Flags of the root are the global
