@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -142,14 +143,15 @@ func TestEachTestOfASuiteHasOneVerdict(t *testing.T) {
 	pythonFor(t, "pytest")
 	m := start(t, lab.Config{Nodes: 3, Slots: 1})
 	dir := t.TempDir()
-	sleepers(t, dir, 8, 40, 6, map[string]string{"test_zz.py": segfault})
+	sleepers(t, dir, 12, 40, 6, map[string]string{"test_zz.py": segfault}) // files enough for all three to begin at once
 	report := filepath.Join(t.TempDir(), "junit.xml")
-	victim := m.Nodes[2]
 	killed := make(chan error, 1)
 	go func() {
-		killed <- lab.Until(within(t, 30*time.Second), func() bool { // it has recorded something, and has more to do
-			reply, err := m.Nodes[0].Client().Query(t.Context(), api.QueryRequest{SQL: "SELECT count(*) FROM test_results WHERE worker_id = '" + string(victim.Worker()) + "'"})
-			return err == nil && len(reply.Rows) == 1 && fmt.Sprint(reply.Rows[0][0]) != "0" && victim.Kill() == nil
+		killed <- lab.Until(within(t, time.Minute), func() bool { // on a busy machine a worker may come too late to get a test
+			return slices.ContainsFunc(m.Nodes[1:], func(victim *lab.Node) bool { // it has recorded something, and has more to do
+				reply, err := m.Nodes[0].Client().Query(t.Context(), api.QueryRequest{SQL: "SELECT count(*) FROM test_results WHERE worker_id = '" + string(victim.Worker()) + "'"})
+				return err == nil && len(reply.Rows) == 1 && fmt.Sprint(reply.Rows[0][0]) != "0" && victim.Kill() == nil
+			})
 		})
 	}()
 	rep := suiteRun(t, m.Nodes[0], dir, 1, "--junit", report)

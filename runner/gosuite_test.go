@@ -149,7 +149,7 @@ func TestL(t *testing.T)    { t.Error("never") }
 		conf suite.Config
 		want string
 	}{
-		"a line without an end before the list": {suite.Config{Paths: []string{"./says"}}, "./says::TestFirst failed\n./says::TestSecond passed\n"},
+		"a line without an end before the list": {suite.Config{Paths: []string{"./says"}}, "./says::TestSecond passed\n./says::TestFirst failed it is seen\n"}, // TestMain has the last word on a failure
 		"a failure after the last test":         {suite.Config{Paths: []string{"./leaks"}}, "./leaks::TestL passed\n./leaks:: error something leaked\n"},
 		"TestMain runs none":                    {suite.Config{Paths: []string{"./leaves"}}, "./leaves::TestL skipped its TestMain leaves them out\n"},
 		"run three times":                       {suite.Config{Paths: []string{"./again::TestB"}, Args: []string{"-count=3"}}, "./again::TestB/sub passed\n./again::TestB failed the second time\n"},
