@@ -13,6 +13,8 @@ import (
 const (
 	// turn is between two followers that find out that their leader is silent.
 	turn = 40 * time.Millisecond
+	// round is how long it takes until every voter has had its turn: a leader has at most four followers that vote.
+	round = 4 * turn
 	// hair is by how much raft's patience is changed to have it look at once.
 	hair = time.Microsecond
 )
@@ -60,7 +62,8 @@ func (p *patience) keepTouch(ctx context.Context) {
 // By itself raft looks at random times, between one and three times its patience after the last heartbeat. The first to look
 // cannot win then: a voter that still believes in the leader refuses. It waits for another
 // election, and so may the next. In turn, the voter with which a majority has given the leader up
-// wins at once, and no two stand at the same time. Should its log lack something, raft's own elections follow.
+// wins at once, and no two stand at the same time. Should its log lack something, the voters before it
+// ask again in a second round, see [transport.RequestPreVote].
 func (p *patience) standInTurn(wanted time.Duration) time.Duration {
 	_, id := p.node.LeaderWithID()
 	leader := labmesh.NodeID(id)
@@ -81,6 +84,24 @@ func (p *patience) standInTurn(wanted time.Duration) time.Duration {
 	}
 	p.set(2 * wanted) // by its own clock raft would stand out of turn
 	return wait
+}
+
+// RequestPreVote asks a voter whether it would vote for this one, and asks again a round later if it would not. The voters that
+// stand first are refused, because the others still believe in the leader. Yet they may be the only ones with the newest
+// entry, and raft would have them wait for a whole election timeout. They ask again in the same order, so no two stand at once.
+func (t *transport) RequestPreVote(id raft.ServerID, to raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	again := time.NewTimer(round)
+	defer again.Stop()
+	if err := t.NetworkTransport.RequestPreVote(id, to, req, resp); err != nil || resp.Granted || resp.Term > req.Term {
+		return err
+	}
+	select {
+	case <-again.C:
+		*resp = raft.RequestPreVoteResponse{}
+		return t.NetworkTransport.RequestPreVote(id, to, req, resp)
+	case <-t.closed.Done():
+		return nil
+	}
 }
 
 // place is how many voters find out before this one that the leader is silent.

@@ -191,3 +191,25 @@ func TestNobodyWaitsForADeadLeader(t *testing.T) {
 		all.Wait()
 	})
 }
+
+// TestAnotherLeadsSoonWhenTheLastInTurnLackAnEntry: that is usual when a leader dies at work.
+func TestAnotherLeadsSoonWhenTheLastInTurnLackAnEntry(t *testing.T) {
+	for voters, behind := range map[int][]labmesh.NodeID{3: {name(2)}, 5: {name(3), name(4)}} {
+		synctest.Test(t, func(t *testing.T) {
+			g := startGroup(t, voters, nil)
+			defer g.haltAll(t)
+			old := g.leader(t, "")
+			time.Sleep(3 * time.Second)
+			must.Get(old.Propose(t.Context(), submit("for all")))(t)
+			time.Sleep(time.Millisecond)
+			g.net.Hold([]labmesh.NodeID{old.cfg.ID}, behind)
+			must.Get(old.Propose(t.Context(), submit("for a majority")))(t)
+			died := time.Now()
+			g.silence(old.cfg.ID)
+			g.leader(t, old.cfg.ID)
+			if took := time.Since(died); took > Fast.Heartbeat+round+2*turn {
+				t.Errorf("of %d voters another leads after %s", voters, took)
+			}
+		})
+	}
+}
