@@ -94,6 +94,7 @@ func (r *Replica) OnEntry(h EntryHook) (stop func()) {
 
 // sentEntry is an entry that was handed to raft.
 type sentEntry struct {
+	began   time.Time
 	future  raft.ApplyFuture
 	batches []*batch
 }
@@ -148,7 +149,7 @@ func (c *committer) run(ctx context.Context, node *raft.Raft) {
 		for i, b := range batches {
 			lines[i] = b.lines
 		}
-		c.sent <- sentEntry{node.Apply(labmesh.JoinEntry(c.now(), lines...), 0), batches}
+		c.sent <- sentEntry{time.Now(), node.Apply(labmesh.JoinEntry(c.now(), lines...), 0), batches}
 	}
 }
 
@@ -222,10 +223,13 @@ func (c *committer) take(ctx context.Context) []*batch {
 
 // settle reports the outcome of each batch to its caller, until run has ended
 // and every caller has its answer.
-func (c *committer) settle() {
+func (c *committer) settle(timings Timings) {
 	for s := range c.sent {
 		err := s.future.Error()
 		<-c.slots
+		if err == nil && timings != nil {
+			timings.Committed(time.Since(s.began))
+		}
 		settleEntry(s, err)
 	}
 }

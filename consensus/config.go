@@ -36,6 +36,14 @@ type Streams interface {
 	Dial(ctx context.Context, node labmesh.NodeID) (net.Conn, error)
 }
 
+// Timings is told how long the log takes. Its methods must not block.
+type Timings interface {
+	// Committed is called on the leader for each entry that it has committed and applied.
+	Committed(took time.Duration)
+	// Synced is called each time that entries have reached the disk.
+	Synced(took time.Duration)
+}
+
 // Profile is a set of raft's timeouts.
 type Profile struct {
 	Heartbeat time.Duration // silence of the leader after which a follower stands for election
@@ -127,6 +135,7 @@ type Config struct {
 	Raft    Streams // for raft between replicas
 	Forward Streams // for commands on their way to the leader
 	Ledger  Ledger
+	Timings Timings // may be nil
 	Logger  *slog.Logger
 
 	segmentBytes     int   // for tests; 0 means segmentBytes

@@ -118,7 +118,7 @@ func (r *Replica) serve(ctx context.Context, node *raft.Raft, trans *transport, 
 
 	settled, answered, halted := make(chan struct{}), make(chan struct{}), make(chan struct{})
 	var around sync.WaitGroup
-	around.Go(func() { defer close(settled); r.committer.settle() })
+	around.Go(func() { defer close(settled); r.committer.settle(r.cfg.Timings) })
 	around.Go(func() { r.watchRoles(node, roles, halted) })
 
 	silence := &patience{cfg: &r.cfg, node: node, trans: trans, tenures: &r.tenures, membership: r.Membership}

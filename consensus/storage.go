@@ -8,6 +8,7 @@ import (
 	"runtime/debug"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
@@ -40,6 +41,7 @@ type storage struct {
 	arrive func([]*raft.Log) // see Disk.Arrived; nil with files
 	// damaged is called with the error of a damaged entry.
 	damaged func(error)
+	timings Timings       // may be nil
 	closed  chan struct{} // closed when raft has stopped
 
 	mu  sync.Mutex
@@ -47,7 +49,7 @@ type storage struct {
 }
 
 func openStorage(cfg Config) (*storage, error) {
-	s := &storage{failed: make(chan struct{}), closed: make(chan struct{}), damaged: func(error) {}}
+	s := &storage{failed: make(chan struct{}), closed: make(chan struct{}), damaged: func(error) {}, timings: cfg.Timings}
 	if cfg.Disk != nil {
 		s.entryStore, s.snaps, s.arrive = cfg.Disk, cfg.Disk, cfg.Disk.Arrived
 		s.close = func() error { return nil }
@@ -131,6 +133,9 @@ func (s *storage) StoreLogs(logs []*raft.Log) error {
 	signed := make([]*raft.Log, len(logs))
 	for i, l := range logs {
 		signed[i] = sign(l)
+	}
+	if s.timings != nil {
+		defer func(began time.Time) { s.timings.Synced(time.Since(began)) }(time.Now())
 	}
 	return s.write("write log", func() error {
 		if err := s.entryStore.StoreLogs(signed); err != nil || s.mark == nil || len(logs) == 0 {

@@ -21,6 +21,7 @@ import (
 	"github.com/labmesh/labmesh/machine/speed"
 	"github.com/labmesh/labmesh/mesh"
 	"github.com/labmesh/labmesh/node/datadir"
+	"github.com/labmesh/labmesh/node/telemetry"
 	"github.com/labmesh/labmesh/runner"
 	"github.com/labmesh/labmesh/store"
 	"github.com/labmesh/labmesh/worker"
@@ -40,6 +41,7 @@ type Config struct {
 	Log      LogConfig
 	Work     WorkConfig
 	Children Children
+	Traces   telemetry.Endpoint // where the node sends traces of tasks while it leads
 
 	// Parts replaces parts of the node, for meshes in memory and virtual time.
 	Parts Parts
@@ -123,8 +125,7 @@ type Parts struct {
 	Uptime       func() time.Duration // of the machine, with the time that it slept
 	// CalibrateEvery is how often the machine is measured, where it is; 0 means each day.
 	CalibrateEvery time.Duration
-	SumEvery       uint64 // entries between two comparisons of the replicas' states; 0 means consensus's own number
-	Feature        int    // the feature level that the node says it knows, as an older build would; 0 means that of this build
+	Feature        int // the feature level that the node says it knows, as an older build would; 0 means that of this build
 }
 
 // The ways in which a node finds others. Members that are reached tell of the others in any case.

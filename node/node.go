@@ -115,7 +115,7 @@ func (n *Node) openLink(ctx context.Context) (err error) {
 	}
 	if n.leaf != nil {
 		n.link = &leafLink{Desk: n.leaf.desk, members: n.members}
-		n.door, err = n.leaf.openDoor(n.files.Collectors())
+		n.door, err = n.leaf.openDoor(n.collectors())
 		return err
 	}
 	if n.replica, err = openReplica(ctx, n); err != nil {
@@ -140,6 +140,9 @@ func (n *Node) Run(ctx context.Context) error {
 	work := level{func(ctx context.Context) error { return n.arrival.run(ctx, n.link, local) }}
 	if r := n.replica; r != nil {
 		infra = append(infra, r.ledger.Run, r.serveLedger, r.serveLeases, r.link().servePeers, r.vault.Serve)
+		if r.tracer != nil {
+			infra = append(infra, r.tracer.Run)
+		}
 		log = append(log, r.replica.Run)
 		way = append(way, r.handOver)
 		work = append(work, r.lead, r.vault.Run, r.audit.Run, r.service.TellUses, r.fillLedger, n.members.run, r.serveLeaves, r.serveLeafHTTP)

@@ -20,6 +20,7 @@ import (
 	"github.com/labmesh/labmesh/node/ledger"
 	"github.com/labmesh/labmesh/node/rpc"
 	"github.com/labmesh/labmesh/node/service"
+	"github.com/labmesh/labmesh/node/telemetry"
 	"github.com/labmesh/labmesh/node/vault"
 	"github.com/labmesh/labmesh/store/duckdb"
 	"github.com/labmesh/labmesh/web"
@@ -39,13 +40,18 @@ type replicaNode struct {
 	audit   *service.Auditor
 	gateway *gateway.Gateway // for light workers
 	door    httpapi.Door
+	metrics *telemetry.Metrics
+	tracer  *telemetry.Tracer // nil without a collector
 	logger  *slog.Logger
 }
 
 // openReplica opens the ledger and the log, and makes what works with them. It leaves nothing open on error.
 func openReplica(ctx context.Context, n *Node) (_ *replicaNode, err error) {
 	cfg, host := n.cfg, n.members.host
-	r := &replicaNode{members: n.members, logger: cfg.Logger}
+	r := &replicaNode{members: n.members, metrics: telemetry.NewMetrics(), logger: cfg.Logger}
+	if cfg.Traces.URL != "" {
+		r.tracer = telemetry.NewTracer(cfg.Traces, n.Mesh(), cfg.Version, cfg.Logger)
+	}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, r.Close())
@@ -55,14 +61,14 @@ func openReplica(ctx context.Context, n *Node) (_ *replicaNode, err error) {
 		return nil, err
 	}
 	if r.replica, err = consensus.Open(ctx, consensus.Config{
-		ID: host.ID(), Dir: cfg.DataDir, Disk: cfg.Parts.Log, Found: n.members.id().Founder, Profile: cfg.Log.Profile, SumEvery: cfg.Parts.SumEvery,
+		ID: host.ID(), Dir: cfg.DataDir, Disk: cfg.Parts.Log, Found: n.members.id().Founder, Profile: cfg.Log.Profile,
 		Raft: host.Streams(rpc.RaftProtocol).CloseOnSilence(), Forward: host.Streams(rpc.ForwardProtocol),
-		Ledger: r.ledger, Logger: cfg.Logger,
+		Ledger: r.ledger, Timings: r.metrics, Logger: cfg.Logger,
 	}); err != nil {
 		return nil, err
 	}
 	n.members.follow(r.replica)
-	r.leader = leader.New(leader.Config{Replica: r.replica, Roster: host, MaxReplicas: cfg.Log.MaxReplicas, Feature: cfg.feature(), Logger: cfg.Logger})
+	r.leader = leader.New(leader.Config{Replica: r.replica, Roster: host, MaxReplicas: cfg.Log.MaxReplicas, Feature: cfg.feature(), LeaseLost: r.metrics.LeaseLost, Logger: cfg.Logger})
 	if r.vault, err = vault.Open(vault.Config{
 		Dir: n.dir, Self: host.ID(), Streams: host.Streams(rpc.SealProtocol), Peers: n.members.otherReplicas, Replica: r.replica, Logger: cfg.Logger,
 	}); err != nil {
@@ -81,7 +87,7 @@ func openReplica(ctx context.Context, n *Node) (_ *replicaNode, err error) {
 	r.audit = service.NewAuditor(n.dir, host.ID(), r.replica, cfg.Logger)
 	door, err := httpapi.New(httpapi.Config{
 		Extra: http.HandlerFunc(r.besides), Service: r.service, Auditor: r.audit, Logger: cfg.Logger, Version: cfg.Version, Mesh: n.Mesh(),
-		LoopbackOnly: cfg.API.loopback(), Collectors: n.files.Collectors(),
+		LoopbackOnly: cfg.API.loopback(), Collectors: slices.Concat(n.collectors(), r.collectors()),
 	})
 	if err != nil {
 		return r, err
@@ -117,6 +123,7 @@ func (r *replicaNode) lead(ctx context.Context) error {
 	return r.replica.WhileLeader(ctx, func(ctx context.Context) error {
 		began := r.replica.Now()
 		g, ctx := errgroup.WithContext(ctx)
+		g.Go(func() error { return r.watch(ctx) })
 		g.Go(func() error { return r.leader.Lead(ctx, began) })
 		g.Go(func() error { return r.vault.Lead(ctx) })
 		g.Go(func() error { return r.service.KeepTokenKeys(ctx) })

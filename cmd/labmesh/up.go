@@ -23,6 +23,7 @@ import (
 	"github.com/labmesh/labmesh/machine/probe"
 	"github.com/labmesh/labmesh/machine/speed"
 	"github.com/labmesh/labmesh/node"
+	"github.com/labmesh/labmesh/node/telemetry"
 	"github.com/labmesh/labmesh/scheduler"
 )
 
@@ -44,6 +45,7 @@ type upFlags struct {
 	leaf     bool
 	noGauge  bool
 	onStop   string
+	otlp     string
 
 	blobCache string
 	powers    powerFlags
@@ -110,6 +112,7 @@ as root can have them run as another (--task-user).`,
 	fl.BoolVar(&f.cfg.API.InsecureHTTP, "insecure-http", false, "let others reach the HTTP API without TLS: whoever listens on the network then reads API keys")
 	fl.StringVar(&f.level, "log-level", "info", "debug, info, warn or error")
 	fl.StringVar(&f.format, "log-format", "text", "text or json")
+	fl.StringVar(&f.otlp, "otlp-endpoint", "", "`URL` of an OpenTelemetry collector (OTLP over HTTP) that gets a trace of each task (default $OTEL_EXPORTER_OTLP_ENDPOINT)")
 	fl.StringVar(&f.file, "config", "", "YAML `file` with any of these flags by name")
 	fl.StringVar(&f.onStop, "on-stop", onStopAuto, "what becomes of running attempts: stop, keep, or auto (SIGTERM keeps them, Ctrl-C stops them)")
 	fl.BoolVar(&f.noGauge, "no-calibrate", false, "do not measure how fast this machine is; else it is, some seconds a day while nothing runs here")
@@ -243,6 +246,12 @@ func (f *upFlags) config(a *app) (node.Config, error) {
 		cfg.Logger = slog.New(slog.NewJSONHandler(a.err, opts))
 	default:
 		return cfg, fmt.Errorf("--log-format: %q is none of text, json", f.format)
+	}
+	if cfg.Traces, err = telemetry.FindEndpoint(f.otlp, a.getenv); err != nil {
+		if f.otlp != "" {
+			return cfg, fmt.Errorf("--otlp-endpoint: %w", err)
+		}
+		a.note("note: no traces are sent: %v", err) // the variables may be meant for another program
 	}
 	self, err := os.Executable()
 	if err != nil {

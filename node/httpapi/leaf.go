@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -44,7 +45,7 @@ type LeafConfig struct {
 
 // Leaf answers HTTP requests on a node that holds no copy of the log: it has a
 // replica answer them, which finds out who asks as well. Whether the node is alive and ready,
-// and its figures, it says itself.
+// its figures and its profiles it says itself.
 type Leaf struct {
 	cfg       LeafConfig
 	hosts     hostGuard
@@ -115,9 +116,17 @@ func (l *Leaf) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		name = r.URL.Path
 		l.readyz(sw)
 	case get && r.URL.Path == "/metrics":
-		if l.permits(sw, r) {
+		if l.permits(sw, r, "/metrics") {
 			name = r.URL.Path
 			_ = l.metrics.serve(sw, r, Caller{}) // it never errs
+		}
+	case get && strings.HasPrefix(r.URL.Path, profilePath):
+		if l.permits(sw, r, profilePath+"threadcreate") { // the cheapest profile
+			name = profilePath + "{name}"
+			(&route{wait: profileWait}).patience(sw, 0)
+			if refusal, ok := errors.AsType[*labmesh.Error](serveProfile(sw, r, Caller{})); ok {
+				refuse(sw, refusal)
+			}
 		}
 	default:
 		l.forward(sw, r)
@@ -145,10 +154,10 @@ func (l *Leaf) forward(w http.ResponseWriter, r *http.Request) {
 	l.proxy.ServeHTTP(w, r.WithContext(ctx))
 }
 
-// permits asks a replica whether the sender of r may see figures, and answers r
+// permits asks a replica whether the sender of r may see the figures at a path, and answers r
 // when it may not.
-func (l *Leaf) permits(w http.ResponseWriter, r *http.Request) bool {
-	ask, err := http.NewRequestWithContext(r.Context(), http.MethodHead, "http://localhost/metrics", http.NoBody)
+func (l *Leaf) permits(w http.ResponseWriter, r *http.Request, path string) bool {
+	ask, err := http.NewRequestWithContext(r.Context(), http.MethodHead, "http://localhost"+path, http.NoBody)
 	if err != nil {
 		l.fail(w, r, err)
 		return false

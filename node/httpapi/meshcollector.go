@@ -32,7 +32,6 @@ type meshCollector struct {
 	tasks   *prometheus.Desc
 	build   *prometheus.Desc
 	disk    *prometheus.Desc
-	free    *prometheus.Desc
 	version string
 }
 
@@ -46,12 +45,12 @@ func newMeshCollector(mesh teller, version string) *meshCollector {
 		tasks:   desc("tasks", "Tasks by status.", "status"),
 		build:   desc("build_info", "The version that runs; always 1.", "version"),
 		disk:    desc("disk_bytes", "What the data dir of this node takes, by kind.", "kind"),
-		free:    desc("disk_free_bytes", "Free space on the file system that holds the data dir."),
 		gauges: []gauge{
 			{desc("is_leader", "1 on the node that leads."), func(s *api.Status) float64 { return truth(s.Role == "leader") }},
 			{desc("has_leader", "1 when this node knows who leads."), func(s *api.Status) float64 { return truth(s.Leader != "") }},
 			{desc("term", "The term of the leader."), func(s *api.Status) float64 { return float64(s.Term) }},
 			{desc("voters", "Nodes that vote."), func(s *api.Status) float64 { return float64(len(s.Voters)) }},
+			{desc("voters_alive", "Voters that this node hears of."), func(s *api.Status) float64 { return float64(s.VotersAlive) }},
 			{desc("replicas", "Nodes that hold a copy."), func(s *api.Status) float64 { return float64(len(s.Replicas)) }},
 			{desc("leaves", "Nodes that hold none."), func(s *api.Status) float64 { return float64(len(s.Leaves)) }},
 			{desc("quorum", "Voters that must be there for a decision."), func(s *api.Status) float64 { return float64(s.Quorum) }},
@@ -73,7 +72,6 @@ func (m *meshCollector) Describe(ch chan<- *prometheus.Desc) {
 	ch <- m.tasks
 	ch <- m.build
 	ch <- m.disk
-	ch <- m.free
 }
 
 // Collect reads the figures.
@@ -96,7 +94,6 @@ func (m *meshCollector) Collect(ch chan<- prometheus.Metric) {
 	}
 	show(m.build, 1, m.version)
 	if s.Disk != nil {
-		show(m.free, float64(s.Disk.Free))
 		for _, k := range s.Disk.Kinds {
 			show(m.disk, float64(k.Bytes), k.Kind)
 		}

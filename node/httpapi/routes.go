@@ -319,6 +319,10 @@ func (a *API) selfRoutes() []route {
 	return []route{
 		{method: "GET", path: "/metrics", may: watchers, serve: a.metrics.serve,
 			summary: "Figures for Prometheus", media: "text/plain"},
+		{method: "GET", path: profilePath + "{name}", may: admins, serve: serveProfile, wait: profileWait,
+			summary: "A profile of this node for go tool pprof: profile (the CPU), heap, allocs, goroutine or trace", media: "application/octet-stream", errors: []int{400, 404}, params: []param{
+				{"seconds", "query", "for how long to measure, 1 to 120", 0, nil},
+				{"debug", "query", "1 or 2 for text", 0, nil}}},
 		{method: "GET", path: "/openapi.json", may: keys, serve: a.openapi,
 			summary: "This API, described by OpenAPI", out: map[string]any{}},
 	}

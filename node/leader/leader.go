@@ -21,7 +21,8 @@ type Config struct {
 	Replica     *consensus.Replica
 	Roster      Roster
 	MaxReplicas int
-	Feature     int // the feature level that this node knows
+	Feature     int    // the feature level that this node knows
+	LeaseLost   func() // is called for each silent worker that is given up; may be nil
 	Logger      *slog.Logger
 }
 

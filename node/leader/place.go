@@ -197,5 +197,13 @@ func (p *placement) tendOnce(ctx context.Context) error {
 	if len(due) == 0 {
 		return nil
 	}
-	return p.propose(ctx, due)
+	err := p.propose(ctx, due)
+	for _, cmd := range due {
+		if lost, ok := cmd.(labmesh.LoseWorker); ok && p.LeaseLost != nil {
+			if w, ok := p.Replica.View().Worker(lost.ID); ok && w.Status == labmesh.WorkerOffline {
+				p.LeaseLost()
+			}
+		}
+	}
+	return err
 }

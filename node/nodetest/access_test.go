@@ -122,7 +122,7 @@ func TestEveryRouteForEveryCaller(t *testing.T) {
 		for route, may := range routes {
 			check(n, route, may)
 		}
-		for _, route := range []string{"GET /metrics", "GET /status", "POST /api/keys", "GET /api/tasks", "GET /healthz"} {
+		for _, route := range []string{"GET /metrics", "GET /debug/pprof/{name}", "GET /status", "POST /api/keys", "GET /api/tasks", "GET /healthz"} {
 			check(leaf, route, routes[route])
 		}
 		// What is not printed does not exist.
