@@ -5,6 +5,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/labmesh/labmesh/internal/portable"
 )
 
 // settleTime is how old a program must be before it is held still. Who starts a program waits until that has taken the
@@ -98,7 +100,7 @@ func (p *program) freeze() {
 	time.Sleep(settleTime - time.Since(p.began))
 	p.frozen = true
 	if p.place.leaf == nil || p.place.leaf.Freeze() != nil {
-		p.signalTree(syscall.SIGSTOP)
+		p.signalTree(portable.SIGSTOP)
 	}
 }
 
@@ -116,7 +118,7 @@ func (p *program) goOn() {
 	}
 	p.frozen = false
 	if p.place.leaf == nil || p.place.leaf.Thaw() != nil {
-		p.signalTree(syscall.SIGCONT)
+		p.signalTree(portable.SIGCONT)
 	}
 }
 
@@ -131,8 +133,6 @@ func (p *program) rouse() {
 // signalTree signals the program's processes where they are in no cgroup that can be frozen. The keeper is not asked:
 // it would take the program for one that was stopped for good.
 func (p *program) signalTree(sig syscall.Signal) {
-	if p.proc != nil && !p.gone {
-		_ = syscall.Kill(-p.proc.Pid, sig)
-	}
+	p.group.Signal(sig)
 	signalToken(p.place.token, sig)
 }

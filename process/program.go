@@ -10,8 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
-
+	"github.com/labmesh/labmesh/internal/portable"
 	"github.com/labmesh/labmesh/output"
 )
 
@@ -23,6 +22,7 @@ type program struct {
 	grace  time.Duration
 	asks   syscall.Signal // that asks it to end
 	proc   *os.Process    // nil under a keeper
+	group  portable.Group // that proc leads
 	kept   keptProgram
 	exited chan struct{}
 	began  time.Time
@@ -63,11 +63,15 @@ func (p *program) start(c *Command) (err error) {
 	if p.proc, err = p.spawn(c, files); err != nil {
 		return &StartError{c.Path, err}
 	}
+	if err = p.group.Adopt(p.proc); err != nil {
+		_, _ = p.proc.Wait()
+		return &StartError{c.Path, err}
+	}
 	if p.place.leaf == nil { // a cgroup finds its processes without
 		p.place.record.started(p.place.head(), p.proc.Pid)
 	}
 	if nice := p.h.nice(c); nice != 0 {
-		_ = unix.Setpriority(unix.PRIO_PGRP, p.proc.Pid, nice) // as good as can be had
+		p.group.Nice(nice)
 	}
 	p.pipes.listen(p.h, 0, c)
 	return nil
@@ -115,10 +119,10 @@ func (p *program) spawn(c *Command, files []*os.File) (proc *os.Process, err err
 		if c.Input.Terminal() {
 			c.Input.seat(sys, p.h.cfg.User)
 		} else {
-			sys.Setpgid = true
+			portable.Lead(sys)
 		}
 		if u := p.h.cfg.User; u != nil {
-			sys.Credential = u.Credential()
+			portable.RunAs(sys, u.Credential())
 		}
 		path, args := masked(c, p.h.cfg.Umask)
 		proc, err = os.StartProcess(path, args, &os.ProcAttr{Dir: c.Dir, Env: p.environ(c), Files: files, Sys: sys})
@@ -171,7 +175,7 @@ func (p *program) stop(ctx context.Context) {
 	if !p.signalGroup(p.asks) {
 		return
 	}
-	p.signalGroup(syscall.SIGCONT) // one that is stopped could not act on it
+	p.signalGroup(portable.SIGCONT) // one that is stopped could not act on it
 	grace := p.grace
 	var hurry interface{ Grace() time.Duration }
 	if errors.As(context.Cause(ctx), &hurry) {
@@ -204,7 +208,7 @@ func (p *program) signal(sig syscall.Signal) {
 		p.h.kept.signal(p.kept, sig)
 		return
 	}
-	_ = syscall.Kill(-p.proc.Pid, sig) // ESRCH is what we want
+	p.group.Signal(sig)
 }
 
 // killTree kills all of the program's processes that can be found.
@@ -223,7 +227,7 @@ func (p *program) killTree() {
 func (p *program) ended() {
 	close(p.exited)
 	p.mu.Lock()
-	_ = syscall.Kill(-p.proc.Pid, syscall.SIGKILL)
+	p.group.End()
 	p.gone = true
 	stopped := p.stopped
 	p.mu.Unlock()
@@ -261,17 +265,6 @@ func (p *program) drain(o *output.Output) {
 	p.pipes.close()
 }
 
-// ownMaxRSS is the peak of this process, in the units of Rusage. A child begins
-// with what its parent had when it was forked, and so says nothing of itself
-// until it has had more.
-func ownMaxRSS() int64 {
-	var own syscall.Rusage
-	if syscall.Getrusage(syscall.RUSAGE_SELF, &own) != nil {
-		return 0
-	}
-	return int64(own.Maxrss) //nolint:unconvert // the types differ by system
-}
-
 // exit adds to e how the program ended.
 func (p *program) exit(e Exit, state *os.ProcessState) Exit {
 	p.mu.Lock()
@@ -280,8 +273,6 @@ func (p *program) exit(e Exit, state *os.ProcessState) Exit {
 	if ws, ok := state.Sys().(syscall.WaitStatus); ok && ws.Signaled() {
 		e.Signal = ws.Signal()
 	}
-	if ru, ok := state.SysUsage().(*syscall.Rusage); ok && int64(ru.Maxrss) > ownMaxRSS() { //nolint:unconvert // the types differ by system
-		e.MaxRSS = int64(ru.Maxrss) * rssUnit //nolint:unconvert // the types differ by system
-	}
+	e.MaxRSS = portable.MaxRSS(state) * rssUnit
 	return e
 }

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"syscall"
 
+	"github.com/labmesh/labmesh/internal/portable"
 	"github.com/labmesh/labmesh/process/keeper"
 )
 
@@ -54,12 +55,12 @@ func FindUser(name string) (*User, error) {
 // Enters says what keeps the user from a directory.
 func (u *User) Enters(dir string) error {
 	cmd := exec.Command("/bin/true")
-	cmd.Dir, cmd.SysProcAttr = dir, &syscall.SysProcAttr{Credential: u.Credential()}
+	cmd.Dir, cmd.SysProcAttr = dir, portable.RunAs(&syscall.SysProcAttr{}, u.Credential())
 	if err := cmd.Run(); err != nil {
 		above := dir
 		for parent := filepath.Dir(above); parent != above; parent = filepath.Dir(above) {
 			cmd := exec.Command("/bin/true")
-			cmd.Dir, cmd.SysProcAttr = parent, &syscall.SysProcAttr{Credential: u.Credential()}
+			cmd.Dir, cmd.SysProcAttr = parent, portable.RunAs(&syscall.SysProcAttr{}, u.Credential())
 			if cmd.Run() == nil {
 				break
 			}

@@ -68,7 +68,7 @@ func (c *Custom) program(a worker.Attempt) (worker.Program, error) {
 		p.Env, p.Over = nil, map[string]string{"TERM": terminalHere(a.Task.Spec.Env["TERM"])}
 	}
 	if conf.Shell {
-		p.Name, p.Args = "/bin/sh", append([]string{"-c", conf.Name, "sh"}, conf.Args...)
+		p.Name, p.Args = shell, append([]string{"-c", conf.Name, "sh"}, conf.Args...)
 	}
 	return p, c.launcher.allow(a, p)
 }

@@ -28,9 +28,6 @@ const (
 	groupPorts   = 10_000
 )
 
-// defaultPath is where programs are looked for when the node has no PATH.
-const defaultPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-
 // inherited lists, sorted, the variables of the node's environment that tasks see.
 var inherited = []string{
 	"ALL_PROXY", "CARGO_HOME", "CGO_ENABLED", "CUDA_HOME", "CUDA_PATH", "CUDA_VISIBLE_DEVICES",
@@ -85,7 +82,7 @@ func inherit(environ []string) []string {
 	has := make(map[string]bool)
 	for _, v := range environ {
 		name, _, _ := strings.Cut(v, "=")
-		if _, ok := slices.BinarySearch(inherited, name); ok && !has[name] {
+		if _, ok := slices.BinarySearch(inherited, name); (ok || ofSystem(name)) && !has[name] {
 			has[name] = true
 			base = append(base, v)
 		}
@@ -95,7 +92,7 @@ func inherit(environ []string) []string {
 		name = u.Username
 	}
 	// What a login shell would have set, and a node that was started as a service has not. No task has a terminal.
-	for _, v := range [][2]string{{"PATH", defaultPath}, {"LANG", "C.UTF-8"}, {"USER", name}, {"LOGNAME", name}, {"SHELL", "/bin/sh"}, {"TERM", "dumb"}} {
+	for _, v := range [][2]string{{"PATH", defaultPath}, {"LANG", "C.UTF-8"}, {"USER", name}, {"LOGNAME", name}, {"SHELL", shell}, {"TERM", "dumb"}} {
 		if !has[v[0]] && v[1] != "" {
 			base = append(base, v[0]+"="+v[1])
 		}
@@ -118,7 +115,9 @@ func environment(base []string, a worker.Attempt, more []string, over map[string
 		env = append(env, v)
 	}
 	env = append(env, base...)
-	set("TMPDIR=" + tmpdir(a))
+	for _, name := range tempVariables {
+		set(name + "=" + tmpdir(a))
+	}
 	for _, v := range append(grouped(a), more...) {
 		set(v)
 	}
@@ -214,11 +213,11 @@ func checkEnv(env map[string]string) error {
 // lookPath finds a program as the shell would: a name with a slash is a path
 // from dir, any other is looked for in the PATH of env.
 func lookPath(name, dir string, env []string) (string, error) {
-	if strings.Contains(name, "/") {
+	if isPath(name) {
 		if !filepath.IsAbs(name) {
 			name = filepath.Join(dir, name)
 		}
-		return name, executable(name)
+		return executable(name)
 	}
 	path := ""
 	for _, v := range env {
@@ -231,8 +230,7 @@ func lookPath(name, dir string, env []string) (string, error) {
 		if !filepath.IsAbs(d) {
 			continue // where a task runs must not decide what it runs
 		}
-		file := filepath.Join(d, name)
-		err := executable(file)
+		file, err := executable(filepath.Join(d, name))
 		if err == nil {
 			return file, nil
 		}
@@ -246,14 +244,5 @@ func lookPath(name, dir string, env []string) (string, error) {
 	return "", &os.PathError{Op: "look for", Path: name, Err: os.ErrNotExist}
 }
 
-// executable says what keeps a file from being run.
-func executable(file string) error {
-	info, err := os.Stat(file)
-	switch {
-	case err != nil:
-		return err
-	case info.IsDir() || info.Mode()&0o111 == 0:
-		return &os.PathError{Op: "run", Path: file, Err: os.ErrPermission}
-	}
-	return nil
-}
+// isPath reports whether a program is named with its directory.
+func isPath(name string) bool { return strings.Contains(filepath.ToSlash(name), "/") }

@@ -4,10 +4,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strconv"
+	"syscall"
 
 	"github.com/dustin/go-humanize"
-	"golang.org/x/sys/unix"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/process"
@@ -23,7 +24,7 @@ const (
 	// sandbox of one of its programs says that it could not be made.
 	faultName = "sandbox-"
 	// exitKilled is how a shell ends whose child was killed by SIGKILL.
-	exitKilled = 128 + int(unix.SIGKILL)
+	exitKilled = 128 + int(syscall.SIGKILL)
 )
 
 // Option changes what New makes.
@@ -43,7 +44,7 @@ func limits(a worker.Attempt) cgroup.Limits {
 
 // mask has c start with a umask.
 func (l *launcher) mask(c *process.Command, umask string) {
-	if umask == "" {
+	if umask == "" || runtime.GOOS == "windows" {
 		return
 	}
 	if n, err := strconv.ParseInt(umask, 8, 0); err == nil && l.host.Keeps() {
@@ -95,7 +96,7 @@ func size(bytes int64) string { return humanize.IBytes(uint64(max(bytes, 0))) } 
 
 // outOfMemory says that a program was killed because memory ran out, if it was.
 func outOfMemory(a worker.Attempt, exit process.Exit) (message string, ok bool) {
-	if !exit.OOM || exit.Signal != unix.SIGKILL && exit.Code != exitKilled {
+	if !exit.OOM || exit.Signal != syscall.SIGKILL && exit.Code != exitKilled {
 		return "", false
 	}
 	peak := ""

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"syscall"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/machine/engines"
 	"github.com/labmesh/labmesh/process"
@@ -161,7 +159,7 @@ func (r *ready) over(exit process.Exit, err error) (process.Exit, error) {
 		return exit, err // nobody asks what became of it
 	}
 	if err != nil {
-		if _, lost := os.Stat(r.Dir); errors.Is(err, unix.ENOENT) && os.IsNotExist(lost) { // which the system tells in the same way
+		if _, lost := os.Stat(r.Dir); errors.Is(err, syscall.ENOENT) && os.IsNotExist(lost) { // which the system tells in the same way
 			return exit, &problem{labmesh.CauseSpawn, fmt.Sprintf("the directory %s, where %s was to run, is not there any more", r.Dir, r.name)}
 		}
 		return exit, startProblem(r.name, r.path, err)
@@ -183,8 +181,8 @@ func diskCause(err error) labmesh.Cause {
 func missing(name string, err error) *problem {
 	switch {
 	case os.IsPermission(err):
-		return &problem{labmesh.CauseProgram, fmt.Sprintf("%s may not be run on this machine: make it executable (chmod +x)", name)}
-	case strings.Contains(name, "/"):
+		return &problem{labmesh.CauseProgram, fmt.Sprintf("%s may not be run on this machine: %s", name, howToRun)}
+	case isPath(name):
 		return &problem{labmesh.CauseProgram, fmt.Sprintf("there is no %s on this machine: check the path, or require a worker that has it", name)}
 	}
 	if strings.ContainsAny(name, " \t") {
@@ -208,7 +206,7 @@ func startProblem(name, path string, err error) *problem {
 	if !errors.As(err, &start) {
 		return &problem{labmesh.CauseSpawn, err.Error()}
 	}
-	is := func(errs ...unix.Errno) bool {
+	is := func(errs ...syscall.Errno) bool {
 		for _, e := range errs {
 			if errors.Is(start.Err, e) {
 				return true
@@ -217,15 +215,15 @@ func startProblem(name, path string, err error) *problem {
 		return false
 	}
 	switch {
-	case is(unix.ENOENT):
+	case is(syscall.ENOENT):
 		return &problem{labmesh.CauseProgram, fmt.Sprintf("%s is there, but what runs it is not: check the interpreter in its first line (#!), or its loader", path)}
-	case is(unix.ENOEXEC):
+	case is(syscall.ENOEXEC):
 		return &problem{labmesh.CauseProgram, fmt.Sprintf("%s is no program of this machine: a script needs a first line such as #!/bin/sh, a binary the right platform", path)}
-	case is(unix.EACCES, unix.EPERM, unix.ENOTDIR, unix.ELOOP):
+	case is(syscall.EACCES, syscall.EPERM, syscall.ENOTDIR, syscall.ELOOP):
 		return &problem{labmesh.CauseProgram, fmt.Sprintf("%s may not be run on this machine: %v", path, start.Err)}
-	case is(unix.E2BIG):
+	case is(syscall.E2BIG):
 		return &problem{labmesh.CauseConfig, fmt.Sprintf("config: args: they and the environment are more than the system takes; give %s a file, or stdin", name)}
-	case is(unix.EINVAL):
+	case is(syscall.EINVAL):
 		return &problem{labmesh.CauseConfig, "config: args: an argument holds a NUL byte"}
 	case worker.DiskFull(start.Err):
 		return &problem{labmesh.CauseDisk, err.Error()}

@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/portable"
 	"github.com/labmesh/labmesh/process"
 	"github.com/labmesh/labmesh/worker"
 )
@@ -28,7 +28,7 @@ type Powers struct {
 func FindPrograms(names, environ []string) (paths []string, err error) {
 	for _, name := range names {
 		path, err := lookPath(name, "/", inherit(environ))
-		if err != nil || strings.Contains(name, "/") && !filepath.IsAbs(name) {
+		if err != nil || isPath(name) && !filepath.IsAbs(name) {
 			return nil, fmt.Errorf("%s is no program on the PATH of this machine, nor the whole path of one", name)
 		}
 		paths = append(paths, filepath.Clean(path))
@@ -50,6 +50,9 @@ func Grant(p Powers) Option { return func(l *launcher) { l.powers = p } }
 // takes reports whether tasks of a kind are taken. Test files and models are programs too: where programs are
 // chosen, those kinds are taken only if they are named.
 func (p Powers) takes(k labmesh.Kind) bool {
+	if !Supports(k) {
+		return false
+	}
 	if len(p.Kinds) == 0 {
 		return len(p.Programs) == 0 || k == labmesh.Custom
 	}
@@ -82,7 +85,7 @@ func (p Powers) Environ(environ []string) []string {
 }
 
 // Credential is the user as a start of a program takes it; nil for this process's own.
-func (p Powers) Credential() *syscall.Credential {
+func (p Powers) Credential() *portable.Credential {
 	if p.User == nil {
 		return nil
 	}
@@ -99,7 +102,7 @@ func (l *launcher) allow(a worker.Attempt, p worker.Program) error {
 		return &problem{labmesh.CauseProgram, "this machine runs chosen programs only (--allow-program), and none with an env of the task's"}
 	}
 	path, err := lookPath(p.Name, "/", l.base)
-	if err != nil || strings.Contains(p.Name, "/") && !filepath.IsAbs(p.Name) || !slices.Contains(l.powers.Programs, filepath.Clean(path)) {
+	if err != nil || isPath(p.Name) && !filepath.IsAbs(p.Name) || !slices.Contains(l.powers.Programs, filepath.Clean(path)) {
 		return &problem{labmesh.CauseProgram, fmt.Sprintf("this machine does not run %.200s: its --allow-program names %s", p.Name, strings.Join(l.powers.Programs, ", "))}
 	}
 	return nil

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/portable"
 	"github.com/labmesh/labmesh/worker"
 )
 
@@ -34,7 +35,7 @@ const (
 type pythons struct {
 	candidates []string
 	env        []string
-	as         *syscall.Credential // whom they run as; nil for this process's own user
+	as         *portable.Credential // whom they run as; nil for this process's own user
 
 	mu     sync.Mutex
 	found  map[string]string    // by what was asked: an interpreter
@@ -44,7 +45,7 @@ type pythons struct {
 
 // newPythons lists the interpreters that a node with this environment may use,
 // in order: LABMESH_PYTHON, the virtual environment, python3 on PATH, /usr/bin/python3.
-func newPythons(environ []string, as *syscall.Credential) *pythons {
+func newPythons(environ []string, as *portable.Credential) *pythons {
 	p := &pythons{as: as, env: inherit(environ), found: map[string]string{}, asked: map[string]time.Time{}}
 	for _, v := range environ {
 		switch name, value, _ := strings.Cut(v, "="); {
@@ -140,7 +141,7 @@ func (p *pythons) first(ctx context.Context, program string) string {
 		}
 		bounded, cancel := context.WithTimeout(ctx, probeTimeout)
 		cmd := exec.CommandContext(bounded, path, "-c", program)
-		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: p.as}
+		cmd.SysProcAttr = portable.RunAs(&syscall.SysProcAttr{}, p.as)
 		cmd.Dir, cmd.Env, cmd.WaitDelay = os.TempDir(), p.env, time.Second // no .python-version or the like decides
 		err = cmd.Run()
 		cancel()

@@ -6,9 +6,8 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/portable"
 	"github.com/labmesh/labmesh/output"
 	"github.com/labmesh/labmesh/process"
 	"github.com/labmesh/labmesh/worker"
@@ -53,7 +52,7 @@ func conclude(ctx context.Context, a worker.Attempt, exit process.Exit, r result
 	r.Stdout, r.StdoutBytes, r.StdoutTruncated = out.Text, out.Bytes, out.Truncated
 	r.Stderr, r.StderrBytes, r.StderrTruncated = errs.Text, errs.Bytes, errs.Truncated
 	if exit.Signal != 0 {
-		r.Signal = unix.SignalName(exit.Signal)
+		r.Signal = portable.SignalName(exit.Signal)
 	}
 	o := labmesh.Outcome{
 		Result: encode(r),

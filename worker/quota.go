@@ -8,12 +8,12 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/dustin/go-humanize"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/portable"
 )
 
 // The directory of an attempt with a limit on disk is measured again and again,
@@ -94,7 +94,7 @@ type meter struct {
 }
 
 func (m *meter) walk(dir string) error {
-	f, err := os.OpenFile(dir, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_DIRECTORY, 0)
+	f, err := portable.OpenDir(dir)
 	if err != nil {
 		return nil //nolint:nilerr // gone meanwhile, or not to be read: it is not counted
 	}
@@ -130,13 +130,13 @@ func (m *meter) walk(dir string) error {
 
 // add counts a file by what it takes on disk: one that is mostly holes takes little.
 func (m *meter) add(info os.FileInfo) {
-	st, ok := info.Sys().(*syscall.Stat_t)
+	st, ok := portable.InodeOf(info)
 	if !ok {
 		m.bytes += info.Size()
 		return
 	}
-	if st.Nlink > 1 && !info.IsDir() {
-		id := [2]uint64{uint64(st.Dev), st.Ino} //nolint:unconvert // the types differ by system
+	if st.Links > 1 && !info.IsDir() {
+		id := [2]uint64{st.Device, st.Number}
 		if m.links[id] {
 			return
 		}
@@ -144,7 +144,7 @@ func (m *meter) add(info os.FileInfo) {
 			m.links[id] = true
 		}
 	}
-	m.bytes += st.Blocks * 512
+	m.bytes += st.DiskBytes
 }
 
 // rest keeps the measuring to a fraction of the time.

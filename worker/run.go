@@ -9,10 +9,10 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/portable"
 	"github.com/labmesh/labmesh/output"
 )
 
@@ -239,5 +239,5 @@ func trim(o labmesh.Outcome) labmesh.Outcome {
 
 // DiskFull reports whether err says that a disk has no room left.
 func DiskFull(err error) bool {
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+	return portable.DiskFull(err)
 }

@@ -12,12 +12,10 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/labmesh/labmesh/internal/disk"
+	"github.com/labmesh/labmesh/internal/portable"
 )
 
 // Programs make Unix sockets below TMPDIR, whose whole path may have 107 bytes. A test under pytest takes some 80 of
@@ -115,7 +113,7 @@ func (t *temp) take(dir, at string, fresh bool) bool {
 	if fresh && os.Mkdir(dir, dirMode) != nil {
 		return false
 	}
-	lock, err := lockOwn(dir, unix.LOCK_SH)
+	lock, err := lockOwn(dir, portable.Shared)
 	if err != nil {
 		return false
 	}
@@ -135,17 +133,17 @@ func (t *temp) take(dir, at string, fresh bool) bool {
 }
 
 // lockOwn locks a directory if it is this user's and nobody else can write there.
-func lockOwn(dir string, how int) (*os.File, error) {
-	f, err := os.OpenFile(dir, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_DIRECTORY, 0)
+func lockOwn(dir string, kind portable.Lock) (*os.File, error) {
+	f, err := portable.OpenDir(dir)
 	if err != nil {
 		return nil, err
 	}
 	info, err := f.Stat()
 	if err == nil {
-		if st, ok := info.Sys().(*syscall.Stat_t); !ok || int(st.Uid) != os.Geteuid() || info.Mode().Perm()&0o022 != 0 {
+		if st, ok := portable.InodeOf(info); !ok || st.UID != os.Geteuid() || info.Mode().Perm()&0o022 != 0 {
 			err = fmt.Errorf("%s is another user's", dir)
-		} else {
-			err = unix.Flock(int(f.Fd()), how|unix.LOCK_NB)
+		} else if ok, err = portable.TryLock(f, kind); err == nil && !ok {
+			err = fmt.Errorf("%s is in use", dir)
 		}
 	}
 	if err != nil {
@@ -177,8 +175,18 @@ func bears(place, root string, owner *Owner) bool {
 }
 
 func sameDisk(a, b string) bool {
-	var x, y unix.Stat_t
-	return unix.Stat(a, &x) == nil && unix.Stat(b, &y) == nil && x.Dev == y.Dev
+	x, known := deviceOf(a)
+	y, alsoKnown := deviceOf(b)
+	return known && alsoKnown && x == y
+}
+
+func deviceOf(path string) (device uint64, known bool) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return 0, false
+	}
+	inode, known := portable.InodeOf(info)
+	return inode.Device, known
 }
 
 // clearForsaken removes what nodes have left in a place that are gone with their data dir.
@@ -193,7 +201,7 @@ func clearForsaken(place string) {
 		if to, err := os.Readlink(at); err == nil && to == dir {
 			continue
 		}
-		if lock, err := lockOwn(dir, unix.LOCK_EX); err == nil { // no node uses it
+		if lock, err := lockOwn(dir, portable.Exclusive); err == nil { // no node uses it
 			_ = os.RemoveAll(dir) // the next one tries again
 			lock.Close()
 		}
@@ -211,7 +219,7 @@ func ClearTemp(at string) {
 	if to, err := os.Readlink(filepath.Join(dir, tempOf)); err != nil || to != at {
 		return
 	}
-	if lock, err := lockOwn(dir, unix.LOCK_EX); err == nil {
+	if lock, err := lockOwn(dir, portable.Exclusive); err == nil {
 		_ = os.RemoveAll(dir) // the next node on this machine tries again
 		lock.Close()
 	}

@@ -2,6 +2,7 @@ package engines
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/bench"
+	"github.com/labmesh/labmesh/internal/portable"
 )
 
 // Limits on a probe.
@@ -76,15 +78,7 @@ func (f *Finder) probe(ctx context.Context, c candidate) (said bench.Event, why 
 	cmd.Dir = os.TempDir() // no .python-version or the like decides
 	cmd.Stdin = strings.NewReader(fmt.Sprintf("{\"v\":%d}", bench.Protocol))
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = out, words, pipesMax
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Credential: f.cfg.As}
-	group := func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	cmd.Cancel = group
-	err := cmd.Start()
-	if err == nil {
-		_ = syscall.Setpriority(syscall.PRIO_PGRP, cmd.Process.Pid, niceness)
-		err = cmd.Wait()
-		_ = group() // what it left running
-	}
+	err := runGroup(cmd, f.cfg.As)
 	if said, ok := answerIn(out.Bytes()); ok {
 		return said, "", false
 	}
@@ -101,6 +95,27 @@ func (f *Finder) probe(ctx context.Context, c candidate) (said bench.Event, why 
 		return said, err.Error(), false
 	}
 	return said, "it gave no answer that can be understood" + words.last(), false
+}
+
+// runGroup runs cmd at a low priority, and ends what it left running.
+func runGroup(cmd *exec.Cmd, as *portable.Credential) error {
+	cmd.SysProcAttr = portable.RunAs(&syscall.SysProcAttr{}, as)
+	portable.Lead(cmd.SysProcAttr)
+	var group portable.Group
+	adopted := make(chan struct{})
+	cmd.Cancel = func() error {
+		<-adopted
+		group.Signal(syscall.SIGKILL)
+		return nil
+	}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	defer group.End()
+	err := group.Adopt(cmd.Process)
+	close(adopted)
+	group.Nice(niceness)
+	return cmp.Or(err, cmd.Wait())
 }
 
 // answerIn finds the hello or fatal of a probe among what it printed.

@@ -7,23 +7,23 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/bench"
+	"github.com/labmesh/labmesh/internal/portable"
 	"github.com/labmesh/labmesh/machine/engines/py"
 )
 
 // Config says where to look.
 type Config struct {
-	Dir     string              // for the runner's files, and for what is remembered
-	Pythons func() []string     // paths of the interpreters there are, the preferred first
-	Env     []string            // that runners run in
-	As      *syscall.Credential // whom they run as; nil means as this process
-	BuiltIn []string            // launches the built-in engine's runner; run or probe is added. None without
-	Devices func() string       // changes when devices or their drivers do; nil where they never do
-	Limit   time.Duration       // for one probe; 0 means 20 s
+	Dir     string               // for the runner's files, and for what is remembered
+	Pythons func() []string      // paths of the interpreters there are, the preferred first
+	Env     []string             // that runners run in
+	As      *portable.Credential // whom they run as; nil means as this process
+	BuiltIn []string             // launches the built-in engine's runner; run or probe is added. None without
+	Devices func() string        // changes when devices or their drivers do; nil where they never do
+	Limit   time.Duration        // for one probe; 0 means 20 s
 	Logger  *slog.Logger
 }
 

@@ -15,7 +15,6 @@ import (
 	"os"
 	"runtime"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/shirou/gopsutil/v4/cpu"
@@ -23,6 +22,7 @@ import (
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/internal/disk"
+	"github.com/labmesh/labmesh/internal/portable"
 )
 
 const (
@@ -39,14 +39,14 @@ type Config struct {
 	// GPUChild runs [GPUChild] in a process of its own and returns what it
 	// wrote; nil does without NVML. [Child] makes one.
 	GPUChild func(ctx context.Context) ([]byte, error)
-	Environ  []string            // the node's environment; nil means that of this process
-	As       *syscall.Credential // whom tasks run as, and so the tools; nil means as this process
-	Root     string              // of the file system with /proc, /sys and /dev; "" means /
-	Declared []labmesh.Device    // that the person at the machine says it has, see [ParseDeclared]
-	Patience time.Duration       // for a driver to answer; 0 means 5 s
-	Memory   string              // a file that keeps what tools said; "" has them asked each time
-	Anew     bool                // asks them whatever that holds
-	Watch    *Watch              // says when that no longer holds; nil makes one
+	Environ  []string             // the node's environment; nil means that of this process
+	As       *portable.Credential // whom tasks run as, and so the tools; nil means as this process
+	Root     string               // of the file system with /proc, /sys and /dev; "" means /
+	Declared []labmesh.Device     // that the person at the machine says it has, see [ParseDeclared]
+	Patience time.Duration        // for a driver to answer; 0 means 5 s
+	Memory   string               // a file that keeps what tools said; "" has them asked each time
+	Anew     bool                 // asks them whatever that holds
+	Watch    *Watch               // says when that no longer holds; nil makes one
 }
 
 // Probe finds out what this machine offers. It takes as long as the slowest

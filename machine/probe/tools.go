@@ -7,11 +7,14 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/labmesh/labmesh/internal/portable"
 )
 
 // tool is something worth knowing the version of.
@@ -38,7 +41,7 @@ var known = []tool{
 var version = regexp.MustCompile(`\d+(\.\d+)+[0-9A-Za-z.+-]*`)
 
 // tools finds which of the known tools are there, with their version, and which did not answer in time.
-func tools(ctx context.Context, environ []string, as *syscall.Credential) (found map[string]string, late []string) {
+func tools(ctx context.Context, environ []string, as *portable.Credential) (found map[string]string, late []string) {
 	found = make(map[string]string)
 	var mu sync.Mutex
 	var asking sync.WaitGroup
@@ -126,6 +129,9 @@ func pythons(environ []string) []string {
 			virtual = []string{filepath.Join(p, "bin", "python3")}
 		}
 	}
+	if runtime.GOOS == "windows" {
+		return append(named, "python")
+	}
 	return append(append(named, virtual...), "python3", "/usr/bin/python3")
 }
 
@@ -141,7 +147,7 @@ func Pythons(environ []string) (paths []string) {
 }
 
 // ask asks a tool for its version.
-func ask(ctx context.Context, t tool, environ []string, as *syscall.Credential) (string, error) {
+func ask(ctx context.Context, t tool, environ []string, as *portable.Credential) (string, error) {
 	path, err := findTool(t.program, environ)
 	if err != nil {
 		return "", err
@@ -154,12 +160,12 @@ func ask(ctx context.Context, t tool, environ []string, as *syscall.Credential) 
 }
 
 // run is what a program says. The error is [context.DeadlineExceeded] when it did not end in time.
-func run(ctx context.Context, path string, args, environ []string, as *syscall.Credential) ([]byte, error) {
+func run(ctx context.Context, path string, args, environ []string, as *portable.Credential) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, toolTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, path, args...)
 	cmd.Env, cmd.WaitDelay = environ, time.Second
-	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: as}
+	cmd.SysProcAttr = portable.RunAs(&syscall.SysProcAttr{}, as)
 	cmd.Dir = os.TempDir() // no go.mod, .python-version or the like decides
 	out, err := cmd.CombinedOutput()
 	if err != nil && ctx.Err() != nil {
@@ -170,7 +176,7 @@ func run(ctx context.Context, path string, args, environ []string, as *syscall.C
 
 // findTool looks for a program on the PATH of environ.
 func findTool(name string, environ []string) (string, error) {
-	if strings.Contains(name, "/") {
+	if filepath.Base(name) != name {
 		return exec.LookPath(name)
 	}
 	for _, v := range environ {

@@ -12,10 +12,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/portable"
 	"github.com/labmesh/labmesh/internal/sleep"
 )
 
@@ -227,7 +227,7 @@ var versionFiles = []string{".pyenv/version", ".tool-versions", ".config/mise/co
 
 // Surroundings changes when programs may have come, gone or been replaced: with the directories in which
 // they are looked for, with those that are known, and with the user who runs them.
-func Surroundings(environ []string, as *syscall.Credential) string {
+func Surroundings(environ []string, as *portable.Credential) string {
 	h := sha256.New()
 	fmt.Fprintln(h, os.Geteuid(), as != nil)
 	if as != nil {
@@ -305,8 +305,8 @@ func (w *Watch) Devices() string {
 
 // owner is whose a file is.
 func owner(info os.FileInfo) string {
-	if st, ok := info.Sys().(*syscall.Stat_t); ok {
-		return fmt.Sprint(st.Uid, " ", st.Gid)
+	if st, ok := portable.InodeOf(info); ok {
+		return fmt.Sprint(st.UID, " ", st.GID)
 	}
 	return ""
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/portable"
 )
 
 const (
@@ -42,7 +43,7 @@ type Box struct {
 	// Show are directories among them that it may read all the same.
 	Show []string
 	// As is whom programs run as, for Probe; nil means as this process.
-	As *syscall.Credential
+	As *portable.Credential
 }
 
 // Program is what is to be shut in.
@@ -173,7 +174,7 @@ func (b Box) try(ctx context.Context, level labmesh.Sandbox) error {
 	var said bytes.Buffer
 	cmd := exec.CommandContext(ctx, path, args[1:]...)
 	if b.As != nil {
-		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: b.As}
+		cmd.SysProcAttr = portable.RunAs(&syscall.SysProcAttr{}, b.As)
 	}
 	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = work, &said, &said, time.Second
 	err = cmd.Run()

@@ -5,12 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"syscall"
 
 	"github.com/dustin/go-humanize"
-	"golang.org/x/sys/unix"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/bench"
+	"github.com/labmesh/labmesh/internal/portable"
 	"github.com/labmesh/labmesh/output"
 	"github.com/labmesh/labmesh/process"
 )
@@ -22,7 +23,7 @@ const (
 )
 
 // exitKilled is how a shell ends whose child was killed by SIGKILL.
-const exitKilled = 128 + int(unix.SIGKILL)
+const exitKilled = 128 + int(syscall.SIGKILL)
 
 // stderrTailBytes is how much of what the runner printed last is in an error.
 const stderrTailBytes = 1 << 10
@@ -78,7 +79,7 @@ func (e *ending) hung() bool {
 
 // oom reports whether the kernel killed the runner because memory ran out.
 func (e *ending) oom() bool {
-	return e.exit.OOM && (e.exit.Signal == unix.SIGKILL || e.exit.Code == exitKilled)
+	return e.exit.OOM && (e.exit.Signal == syscall.SIGKILL || e.exit.Code == exitKilled)
 }
 
 // how says in words how the process ended.
@@ -97,7 +98,7 @@ func (e *ending) how() string {
 	case e.fatal != nil:
 		return "the runner gave up: " + e.fatal.Code
 	case e.exit.Signal != 0:
-		return "the runner was killed by " + unix.SignalName(e.exit.Signal)
+		return "the runner was killed by " + portable.SignalName(e.exit.Signal)
 	}
 	return fmt.Sprintf("the runner ended with exit code %d before it was done", e.exit.Code) + e.printed()
 }

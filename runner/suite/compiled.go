@@ -7,8 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
-
+	"github.com/labmesh/labmesh/internal/portable"
 	"github.com/labmesh/labmesh/worker"
 )
 
@@ -103,7 +102,7 @@ func pass(from, to string) error {
 		return err
 	}
 	defer target.Close()
-	return unix.Renameat(int(source.Fd()), compiledName, int(target.Fd()), compiledName)
+	return portable.Move(source, target, compiledName)
 }
 
 func openOwn(dir string) (*os.File, error) {

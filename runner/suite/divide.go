@@ -11,9 +11,8 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/portable"
 )
 
 // releasedName is the file, beside the plans, with what has changed in the work of a chunk since it began. Each line is
@@ -177,9 +176,8 @@ func (d *division) dismiss(f *os.File) {
 // lock has f to itself until it is closed.
 func lock(f *os.File) bool {
 	for end := time.Now().Add(lockPatience); ; time.Sleep(time.Millisecond) {
-		err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
-		if err == nil || !errors.Is(err, unix.EWOULDBLOCK) && !errors.Is(err, unix.EINTR) || time.Now().After(end) {
-			return err == nil
+		if locked, err := portable.TryLock(f, portable.Exclusive); locked || err != nil || time.Now().After(end) {
+			return locked
 		}
 	}
 }

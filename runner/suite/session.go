@@ -8,11 +8,11 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/portable"
 	"github.com/labmesh/labmesh/process"
 	"github.com/labmesh/labmesh/worker"
 )
@@ -357,10 +357,10 @@ func ending(exit process.Exit, err error) string {
 		return err.Error()
 	case exit.OOM:
 		return "it was killed because memory ran out"
-	case exit.Signal == unix.SIGKILL:
+	case exit.Signal == syscall.SIGKILL:
 		return "SIGKILL (by itself, or for want of memory)"
 	case exit.Signal != 0:
-		return unix.SignalName(exit.Signal)
+		return portable.SignalName(exit.Signal)
 	}
 	return fmt.Sprintf("exit code %d", exit.Code)
 }
