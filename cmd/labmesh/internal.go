@@ -1,20 +1,15 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"os/signal"
 	"path/filepath"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/labmesh/labmesh/infer/serve"
-	"github.com/labmesh/labmesh/machine/probe"
+	"github.com/labmesh/labmesh/cmd/internal/workcmd"
 	"github.com/labmesh/labmesh/machine/speed"
 	"github.com/labmesh/labmesh/process/keeper"
 	"github.com/labmesh/labmesh/process/sandbox"
@@ -25,16 +20,16 @@ import (
 // The commands that the node runs in a process of their own, because what they
 // touch may take the process down with it.
 const (
-	internalCommand = "internal"
-	gpuCommand      = "gpu"
-	statesCommand   = "gpu-states"
+	internalCommand = workcmd.Internal
+	gpuCommand      = workcmd.GPUChild
+	statesCommand   = workcmd.StatesChild
 	ledgerCommand   = "check-ledger"
 	queryCommand    = "query"
 
 	calibrateCommand = "calibrate"
 	keeperCommand    = "keeper"
 	sandboxCommand   = "sandbox"
-	runnerCommand    = "bench-runner"
+	runnerCommand    = workcmd.RunnerChild
 )
 
 // keepPrograms is the process that keeps programs running while the node is
@@ -65,35 +60,13 @@ func shutIn(args []string) (code int, asked bool) {
 	return sandbox.Main(args[3:]), true
 }
 
-// measure is the runner of the built-in engine, when the command line asks for that:
-// main enters it before anything else too, since what else this process did would be measured with it.
-func measure(args []string, in io.Reader, out, errw io.Writer) (code int, asked bool) {
-	if len(args) != 4 || args[1] != internalCommand || args[2] != runnerCommand || args[3] != "run" && args[3] != "probe" {
-		return 0, false
-	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	context.AfterFunc(ctx, stop) // a second signal ends it at once
-	if err := serve.Run(ctx, in, out, args[3] == "probe"); err != nil {
-		fmt.Fprintln(errw, err)
-		return exitFailed, true
-	}
-	return exitDone, true
-}
+// measure is the runner of the built-in engine.
+var measure = workcmd.Measure
 
 func newInternalCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{Use: internalCommand, Short: "What the node runs in child processes", Hidden: true}
+	cmd.AddCommand(workcmd.Children()...)
 	cmd.AddCommand(
-		&cobra.Command{
-			Use: gpuCommand, Short: "Ask the GPU driver what there is", Example: "  labmesh internal gpu",
-			Args: args(cobra.NoArgs, "it takes no arguments"),
-			RunE: func(*cobra.Command, []string) error { return probe.GPUChild(a.out) },
-		},
-		&cobra.Command{
-			Use: statesCommand, Short: "Ask the GPU driver, again and again, how the GPUs are", Example: "  echo 1 | labmesh internal gpu-states",
-			Args: args(cobra.NoArgs, "it takes no arguments"),
-			RunE: func(*cobra.Command, []string) error { return probe.GPUStatesChild(a.in, a.out) },
-		},
 		&cobra.Command{
 			Use: keeperCommand + " DIR WINDOW", Short: "Keep programs running while the node is away", Example: "  labmesh internal keeper <data-dir>/running 6s",
 			Args: args(cobra.ExactArgs(2), "it takes a directory and how long to wait for the node, and is started by the node"),
