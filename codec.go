@@ -167,6 +167,18 @@ func DecodeCommand(line []byte) (Command, error) {
 		return decode[PruneTasks](data)
 	case SetRetention{}.CommandName():
 		return decode[SetRetention](data)
+	case PutWebhook{}.CommandName():
+		return decode[PutWebhook](data)
+	case DropWebhook{}.CommandName():
+		return decode[DropWebhook](data)
+	case QueueMessages{}.CommandName():
+		return decode[QueueMessages](data)
+	case SettleMessage{}.CommandName():
+		return decode[SettleMessage](data)
+	case ResendMessages{}.CommandName():
+		return decode[ResendMessages](data)
+	case DiscardMessages{}.CommandName():
+		return decode[DiscardMessages](data)
 	case RaiseLevel{}.CommandName():
 		cmd, err := decode[RaiseLevel](data)
 		if c, ok := cmd.(RaiseLevel); ok && c.Level > Feature {

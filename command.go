@@ -403,6 +403,8 @@ func LevelOf(cmd Command) int {
 		return 12
 	case PruneTasks, SetRetention:
 		return 13
+	case PutWebhook, DropWebhook, QueueMessages, SettleMessage, ResendMessages, DiscardMessages:
+		return 14
 	case RecordTests, RecordBench, DropSecret:
 		return 2
 	case HoldWorker, ReportState:

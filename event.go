@@ -87,4 +87,7 @@ const (
 
 	TasksPruned  EventType = "tasks_pruned"  // their number is in the detail
 	RetentionSet EventType = "retention_set" // for how long tasks are kept is in the detail
+
+	WebhookSet     EventType = "webhook_set" // its name is in the detail
+	WebhookDropped EventType = "webhook_dropped"
 )

@@ -22,6 +22,7 @@ var at = time.Date(2026, 1, 2, 3, 4, 5, 678_000_000, time.UTC)
 
 // samples has one of each command, with every field set.
 func samples() []labmesh.Command {
+	event := labmesh.EventPosition{Index: 7, N: 1}
 	return []labmesh.Command{
 		labmesh.FoundMesh{Mesh: "m1", Founder: labmesh.Member{Node: "n1", Role: "node", Hostname: "h", Addrs: []string{"/ip4/127.0.0.1/tcp/4080"}, Joined: at}, Key: labmesh.Key{ID: "k1", Hash: []byte{1, 2}, Role: "admin", Name: "ada"}},
 		labmesh.SubmitTask{ID: "t1", By: "k1", Spec: &labmesh.Spec{Kind: "custom", Priority: 3, Config: json.RawMessage(`{"name":"/bin/true","args":["<a>"]}`),
@@ -73,6 +74,14 @@ func samples() []labmesh.Command {
 		labmesh.PutSealKey{ID: "s1", By: "k1"},
 		labmesh.PruneTasks{Tasks: []labmesh.TaskID{"t1", "t2"}, After: 7, By: "ann"},
 		labmesh.SetRetention{Retention: labmesh.Retention{Seconds: 7776000, KeepBenchmarks: true, By: "ann", Set: at}},
+		labmesh.PutWebhook{By: "ann", Webhook: labmesh.Webhook{Name: "chat", ID: "h1", Revision: 2, Events: []string{"task.*"}, Project: "vision", Labels: map[string]string{"a": "b"},
+			Format: "slack", Origin: "https://example.org", Target: labmesh.Sealed{Key: "s1", Data: []byte{1}}, AllowLocal: true, Paused: "gone"}},
+		labmesh.DropWebhook{ID: "h1", By: "ann"},
+		labmesh.QueueMessages{Webhook: "h1", After: event, Upto: event, Messages: []labmesh.WebhookMessage{
+			{Webhook: "h1", Event: event, ID: "msg_1", Subject: "task/t1", Body: json.RawMessage(`{"type":"task.failed"}`), Tries: 1, Error: "HTTP 500", FailingSince: at, Retry: at}}},
+		labmesh.SettleMessage{Webhook: "h1", Event: event, Try: 2, Error: "HTTP 500", Retry: at},
+		labmesh.ResendMessages{Webhook: "h1", Events: []labmesh.EventPosition{event}},
+		labmesh.DiscardMessages{Webhook: "h1", Events: []labmesh.EventPosition{event}},
 		labmesh.RecordAudit{Records: []labmesh.AuditRecord{{At: at, Actor: "k1", Name: "ada", Role: "admin", Remote: "127.0.0.1", Node: "n1", Action: "POST /api/tasks", Target: "t1", Outcome: "ok", Detail: "d", Count: 2}}},
 	}
 }

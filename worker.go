@@ -209,8 +209,9 @@ type Advert struct {
 // secrets and light workers, level 5 [Key.Worker], level 6 [Task.Doubted], level 7 what makes tasks alike
 // when a worker is judged by them, level 8 [HoldTasks] and [SubmitHeld], level 9 tasks of kind [Suite],
 // level 10 [Blame], [JudgeTask] and [PlaceTask.Program], level 11 [Grant], level 12 [PlaceGroup], [RecallTask], [SetResource],
-// schedules and sweeps, level 13 [Spec.Environment] and [Spec.Attach]; all before them are of level 1. See [LevelOf].
-const Feature = 13
+// schedules and sweeps, level 13 [Spec.Environment] and [Spec.Attach], level 14 webhooks and restarts on request;
+// all before them are of level 1. See [LevelOf].
+const Feature = 14
 
 // Member is a node that belongs to the mesh, or did until it was banned.
 type Member struct {

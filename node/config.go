@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -22,6 +23,7 @@ import (
 	"github.com/labmesh/labmesh/mesh"
 	"github.com/labmesh/labmesh/node/datadir"
 	"github.com/labmesh/labmesh/node/telemetry"
+	"github.com/labmesh/labmesh/node/upgrade"
 	"github.com/labmesh/labmesh/runner"
 	"github.com/labmesh/labmesh/store"
 	"github.com/labmesh/labmesh/worker"
@@ -42,6 +44,7 @@ type Config struct {
 	Work     WorkConfig
 	Children Children
 	Traces   telemetry.Endpoint // where the node sends traces of tasks while it leads
+	Program  upgrade.Program    // restarts the node for `labmesh upgrade`; may be nil
 
 	// Parts replaces parts of the node, for meshes in memory and virtual time.
 	Parts Parts
@@ -120,6 +123,7 @@ type Parts struct {
 	Suites       worker.Runner // of suites, beside the usual runners
 	Capabilities *labmesh.Capabilities
 	GPUs         func() quiet.GPUs // starts what says how the GPUs are
+	Webhooks     http.RoundTripper // carries the requests of webhooks
 	NoHTTP       bool
 	NoDiscovery  bool                 // neither mDNS nor DHT
 	Uptime       func() time.Duration // of the machine, with the time that it slept

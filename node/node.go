@@ -17,6 +17,7 @@ import (
 	"github.com/labmesh/labmesh/node/httpapi"
 	"github.com/labmesh/labmesh/node/rpc"
 	"github.com/labmesh/labmesh/node/service"
+	"github.com/labmesh/labmesh/node/upgrade"
 	"github.com/labmesh/labmesh/process"
 	"github.com/labmesh/labmesh/worker"
 )
@@ -33,6 +34,7 @@ type Node struct {
 	arrival   *arrival
 	attempts  *attempts.Attempts
 	files     *files.Files
+	upgrader  *upgrade.Upgrader
 	replica   *replicaNode // of a node that holds the log; else there is a leaf
 	leaf      *leafNode
 	link      meshLink                    // of the replica or the leaf
@@ -104,7 +106,7 @@ func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
 func (n *Node) openLink(ctx context.Context) (err error) {
 	used := n.members.trees
 	if n.members.id().Leaf {
-		n.leaf = newLeafNode(n)
+		n.leaf, n.upgrader = newLeafNode(n), newUpgrader(n)
 		used = n.leaf.trees
 	}
 	if n.files, err = files.Open(files.Config{
@@ -130,7 +132,7 @@ func (n *Node) openLink(ctx context.Context) (err error) {
 func (n *Node) Run(ctx context.Context) error {
 	host, local := n.members.host, n.local.Load()
 	infra := level{
-		host.Run, n.attempts.ServeLogs, n.attempts.ServeReleases, n.attempts.ServeCollected, n.attempts.ServeCopies, n.attempts.ServeAttached, n.joiner.seek,
+		host.Run, n.attempts.ServeLogs, n.attempts.ServeReleases, n.attempts.ServeCollected, n.attempts.ServeCopies, n.attempts.ServeAttached, n.joiner.seek, n.upgrader.Serve,
 		func(ctx context.Context) error { return serveLooks(ctx, host, n.local.Load) },
 		func(ctx context.Context) error { return serveOwners(ctx, host, n.local.Load) },
 		func(ctx context.Context) error { return service.ServeClock(ctx, host.Streams(rpc.ClockProtocol)) },

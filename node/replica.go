@@ -22,6 +22,7 @@ import (
 	"github.com/labmesh/labmesh/node/service"
 	"github.com/labmesh/labmesh/node/telemetry"
 	"github.com/labmesh/labmesh/node/vault"
+	"github.com/labmesh/labmesh/node/webhooks"
 	"github.com/labmesh/labmesh/store/duckdb"
 	"github.com/labmesh/labmesh/web"
 )
@@ -36,6 +37,7 @@ type replicaNode struct {
 	ledger  *ledger.Ledger
 	vault   *vault.Vault
 	leader  *leader.Leader
+	hooks   *webhooks.Webhooks
 	service *service.Service
 	audit   *service.Auditor
 	gateway *gateway.Gateway // for light workers
@@ -69,17 +71,19 @@ func openReplica(ctx context.Context, n *Node) (_ *replicaNode, err error) {
 	}
 	n.members.follow(r.replica)
 	r.leader = leader.New(leader.Config{Replica: r.replica, Roster: host, MaxReplicas: cfg.Log.MaxReplicas, Feature: cfg.feature(), LeaseLost: r.metrics.LeaseLost, Logger: cfg.Logger})
+	n.upgrader = newUpgrader(n)
 	if r.vault, err = vault.Open(vault.Config{
 		Dir: n.dir, Self: host.ID(), Streams: host.Streams(rpc.SealProtocol), Peers: n.members.otherReplicas, Replica: r.replica, Logger: cfg.Logger,
 	}); err != nil {
 		return nil, err
 	}
+	r.hooks = webhooks.New(webhooks.Config{Log: r.replica, Ledger: r.ledger, Sealer: r.vault, Transport: cfg.Parts.Webhooks, Version: cfg.Version, Logger: cfg.Logger})
 	log := service.Log{Replica: r.replica, CaughtUp: n.arrival.caughtUp.Load}
 	r.service = service.New(service.Config{
 		Log: log, Mesh: n.Mesh(), Host: host, Members: n.members.list, Ledger: r.ledger, Files: n.files, Vault: r.vault, Attempts: n.attempts, Logger: cfg.Logger,
 		Heard: func(id labmesh.WorkerID) (time.Time, *labmesh.Metrics, bool) { return r.gateway.Heard(id) }, Look: n.lookAt, Lend: owners{host, n.local.Load}.say,
 		Self:    service.Self{Version: cfg.Version, Feature: cfg.feature(), Discovery: cfg.ways(), Warning: n.API.inTheClear(), Began: n.began},
-		DataDir: cfg.DataDir, LedgerFile: cfg.DBPath,
+		DataDir: cfg.DataDir, LedgerFile: cfg.DBPath, Webhooks: r.hooks, Upgrades: n.upgrader,
 	})
 	r.gateway = gateway.New(gateway.Config{
 		Node: host.ID(), Mesh: service.NewLightMesh(log, host.ID(), cfg.DataDir, n.files), Guard: service.LightGuard{Keys: r.service.Keys}, NewID: service.NewID, Logger: cfg.Logger,
@@ -87,7 +91,7 @@ func openReplica(ctx context.Context, n *Node) (_ *replicaNode, err error) {
 	r.audit = service.NewAuditor(n.dir, host.ID(), r.replica, cfg.Logger)
 	door, err := httpapi.New(httpapi.Config{
 		Extra: http.HandlerFunc(r.besides), Service: r.service, Auditor: r.audit, Logger: cfg.Logger, Version: cfg.Version, Mesh: n.Mesh(),
-		LoopbackOnly: cfg.API.loopback(), Collectors: slices.Concat(n.collectors(), r.collectors()),
+		LoopbackOnly: cfg.API.loopback(), Collectors: slices.Concat(n.collectors(), r.collectors(), r.hooks.Collectors()),
 	})
 	if err != nil {
 		return r, err
@@ -128,6 +132,7 @@ func (r *replicaNode) lead(ctx context.Context) error {
 		g.Go(func() error { return r.vault.Lead(ctx) })
 		g.Go(func() error { return r.service.KeepTokenKeys(ctx) })
 		g.Go(func() error { return r.service.KeepRetention(ctx) })
+		g.Go(func() error { return r.hooks.Lead(ctx) })
 		return g.Wait()
 	})
 }

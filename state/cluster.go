@@ -169,6 +169,18 @@ func (x *change) applyToMesh(cmd labmesh.Command) *labmesh.Error {
 		return x.submits.grow(cmd)
 	case labmesh.StopSweep:
 		return x.v.Coming.Sweeps.stop(&x.log, cmd)
+	case labmesh.PutWebhook:
+		return x.v.Webhooks.put(&x.log, cmd)
+	case labmesh.DropWebhook:
+		return x.v.Webhooks.drop(&x.log, cmd)
+	case labmesh.QueueMessages:
+		return x.v.Webhooks.queue(cmd)
+	case labmesh.SettleMessage:
+		return x.v.Webhooks.settle(x.log.at, cmd)
+	case labmesh.ResendMessages:
+		return x.v.Webhooks.resend(cmd)
+	case labmesh.DiscardMessages:
+		return x.v.Webhooks.discard(cmd)
 	case labmesh.RecordAudit:
 		return recordAudit(&x.log, cmd)
 	}

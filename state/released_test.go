@@ -32,6 +32,7 @@ var released = map[int]string{
 	11: "087704d2c58a59a9",
 	12: "7bd48447f4ee9c3d",
 	13: "230277a700c9f3b5",
+	14: "a9d71ef91fe0e2e7",
 }
 
 // TestReleasedLevelsKeepTheirMeaning applies the same log at every feature level.
@@ -54,6 +55,9 @@ func TestReleasedLevelsKeepTheirMeaning(t *testing.T) {
 			}
 			if level >= labmesh.LevelOf(labmesh.PruneTasks{}) {
 				l.forget()
+			}
+			if level >= labmesh.LevelOf(labmesh.PutWebhook{}) {
+				l.post()
 			}
 			l.checkCovers(t)
 			if got := l.sum(t); got != released[level] {
@@ -290,6 +294,32 @@ func (l *fixedLog) forget() {
 		}
 		l.do(cmd)
 		l.do(labmesh.SubmitTask{ID: cmd.Tasks[0], Spec: l.spec()}, labmesh.CancelTask{ID: cmd.Tasks[0]})
+	}
+}
+
+// post has the messages of webhooks delivered, retried, given up, resent and discarded.
+func (l *fixedLog) post() {
+	for i := range labmesh.WebhooksMax + 1 {
+		l.do(labmesh.PutWebhook{Webhook: labmesh.Webhook{ID: fmt.Sprint("h", i), Name: fmt.Sprint("hook", i)}})
+	}
+	l.do(labmesh.PutWebhook{Webhook: labmesh.Webhook{ID: "h1", Name: "hook1", Revision: 1, Paused: "x"}}, labmesh.DropWebhook{ID: "h2"})
+	queue := queueOf(l.mesh, "h0", labmesh.DeadLettersMax+1000)
+	l.do(queue, queue)
+	for _, m := range queue.Messages {
+		try, events := labmesh.SettleMessage{Webhook: "h0", Event: m.Event, Try: 1, Error: "x"}, []labmesh.EventPosition{m.Event}
+		switch {
+		case l.chance(2):
+			try.Error = ""
+		case l.chance(2):
+			try.Retry = l.at.Add(time.Minute)
+		}
+		l.do(try, try)
+		switch {
+		case l.chance(2):
+			l.do(labmesh.ResendMessages{Webhook: "h0", Events: events})
+		case l.chance(2):
+			l.do(labmesh.DiscardMessages{Webhook: "h0", Events: events})
+		}
 	}
 }
 

@@ -50,7 +50,14 @@ type record struct {
 	Schedule *labmesh.Schedule     `json:"schedule,omitempty" level:"12"`
 	Sweep    *labmesh.Sweep        `json:"sweep,omitempty" level:"12"`
 	Program  *program              `json:"program,omitempty" level:"12"`
-	End      bool                  `json:"end,omitempty"` // the last record: what lacks it was cut off
+	Webhook  *Outbox               `json:"webhook,omitempty" level:"14"`
+	Message  *message              `json:"message,omitempty" level:"14"` // after its webhook
+	End      bool                  `json:"end,omitempty"`                // the last record: what lacks it was cut off
+}
+
+type message struct {
+	labmesh.WebhookMessage
+	Dead bool `json:"dead,omitempty"`
 }
 
 type resource struct {
@@ -95,6 +102,15 @@ func (v View) Encode(w io.Writer) error {
 	v.Coming.Schedules.byName.Scan(func(_ string, s *labmesh.Schedule) bool { return write(record{Schedule: s}) })
 	v.Coming.Sweeps.byID.Scan(func(_ string, s *labmesh.Sweep) bool { return write(record{Sweep: s}) })
 	v.Outcomes.programs.Scan(func(_ string, p *program) bool { return write(record{Program: p}) })
+	for box := range v.Webhooks.All() {
+		write(record{Webhook: box})
+		for m := range box.Queue.All() {
+			write(record{Message: &message{*m, false}})
+		}
+		for m := range box.Dead.All() {
+			write(record{Message: &message{*m, true}})
+		}
+	}
 	write(record{End: true})
 	if err == nil {
 		err = buf.Flush()
@@ -194,6 +210,10 @@ func (v *View) restore(r record) {
 		v.Coming.Sweeps.restore(r.Sweep)
 	case r.Program != nil:
 		v.Outcomes.programs.Set(r.Program.Name, r.Program)
+	case r.Webhook != nil:
+		v.Webhooks.add(r.Webhook)
+	case r.Message != nil:
+		v.Webhooks.restore(&r.Message.WebhookMessage, r.Message.Dead)
 	case r.Part != nil:
 		v.Coming.Batches.parts.Set(r.Part.key(), r.Part)
 	case r.Task != nil:

@@ -19,12 +19,10 @@ type View struct {
 	index uint64
 	now   time.Time
 
-	seq      uint64 // tasks ever submitted
-	attempts int64  // attempts ever recorded
-	counts   Counts
-	ids      *btree.Map[labmesh.TaskID, uint64] // every task that is known, by seq; the ledger alone has those that are not in tasks
-	tasks    *btree.Map[uint64, *labmesh.Task]  // live ones and the newest that ended, by seq
-	keys     *btree.Map[string, labmesh.TaskID] // idempotency keys of the tasks in ids, see taskKey
+	totals
+	ids   *btree.Map[labmesh.TaskID, uint64] // every task that is known, by seq; the ledger alone has those that are not in tasks
+	tasks *btree.Map[uint64, *labmesh.Task]  // live ones and the newest that ended, by seq
+	keys  *btree.Map[string, labmesh.TaskID] // idempotency keys of the tasks in ids, see taskKey
 
 	workers *btree.Map[labmesh.WorkerID, *labmesh.Worker]
 	members *btree.Map[labmesh.NodeID, *labmesh.Member]
@@ -37,6 +35,14 @@ type View struct {
 	Access   Access   // invites and keys
 	Secrets  Secrets
 	Shares   Shares // of projects in the mesh
+	Webhooks Webhooks
+}
+
+// totals count all work of the mesh.
+type totals struct {
+	seq      uint64 // tasks ever submitted
+	attempts int64  // attempts ever recorded
+	counts   Counts
 }
 
 // Coming is what tasks come from that are not submitted yet.
@@ -55,7 +61,7 @@ type Counts map[labmesh.Phase]int
 
 func emptyView() View {
 	v := View{
-		counts:  Counts{},
+		totals:  totals{counts: Counts{}},
 		ids:     new(btree.Map[labmesh.TaskID, uint64]),
 		tasks:   new(btree.Map[uint64, *labmesh.Task]),
 		keys:    new(btree.Map[string, labmesh.TaskID]),
@@ -73,7 +79,8 @@ func emptyView() View {
 		Access: Access{
 			invites: new(btree.Map[string, *labmesh.Invite]), keys: new(btree.Map[string, *labmesh.Key]), tokenKeys: new(btree.Map[string, *labmesh.TokenKey]),
 		},
-		Secrets: Secrets{byName: new(btree.Map[string, *labmesh.Secret])},
+		Secrets:  Secrets{byName: new(btree.Map[string, *labmesh.Secret])},
+		Webhooks: Webhooks{new(btree.Map[string, *Outbox])},
 	}
 	v.Live, v.Shares = newLive(v.tasks), newShares()
 	return v
@@ -88,7 +95,7 @@ func (v View) copy() View {
 	v.Load = Load{v.Load.used.Copy(), v.Load.free.Copy(), v.Load.Resources.copy()}
 	v.Outcomes = v.Outcomes.copy()
 	v.Access = Access{v.Access.invites.Copy(), v.Access.keys.Copy(), v.Access.tokenKeys.Copy()}
-	v.Secrets.byName = v.Secrets.byName.Copy()
+	v.Secrets.byName, v.Webhooks.byID = v.Secrets.byName.Copy(), v.Webhooks.byID.Copy()
 	v.Shares, v.Coming = v.Shares.copy(), v.Coming.copy()
 	return v
 }

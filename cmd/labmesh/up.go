@@ -48,6 +48,7 @@ type upFlags struct {
 	otlp     string
 
 	blobCache string
+	preflight bool
 	powers    powerFlags
 }
 
@@ -117,6 +118,7 @@ as root can have them run as another (--task-user).`,
 	fl.StringVar(&f.onStop, "on-stop", onStopAuto, "what becomes of running attempts: stop, keep, or auto (SIGTERM keeps them, Ctrl-C stops them)")
 	fl.BoolVar(&f.noGauge, "no-calibrate", false, "do not measure how fast this machine is; else it is, some seconds a day while nothing runs here")
 	fl.BoolVar(&f.noInvite, "no-invite", false, "mint and print no invite at start")
+	fl.BoolVar(&f.preflight, preflightFlag, false, "check the flags and the config file, print the version as JSON, and start no node")
 	return cmd
 }
 
@@ -157,13 +159,15 @@ func runUp(cmd *cobra.Command, a *app, f *upFlags) error {
 	if cfg.Work.Slots < 0 {
 		return usagef("--slots %d: it is 1 or more, or 0 for one for each core; --no-work takes no tasks", cfg.Work.Slots)
 	}
+	if f.preflight {
+		return a.printJSON(preflight{Version: cfg.Version, Feature: labmesh.Feature})
+	}
 	if cmd.Flags().Changed("leaf") {
 		cfg.Log.Leaf = &f.leaf
 	}
 	if !cfg.Work.NoWork {
 		enterScope(cmd.Context(), cfg.DataDir)
 	}
-	cfg.Work.KeepOnStop = func() bool { return f.keeps(context.Cause(cmd.Context())) }
 	noCores()
 	if cfg.Work.Powers.User != nil || cfg.DBPath != "" && runtime.GOOS == "linux" {
 		// Others may pass where the node writes: the data dir of one with a user for tasks, or the ledger's directory. So
@@ -171,13 +175,27 @@ func runUp(cmd *cobra.Command, a *app, f *upFlags) error {
 		mask := unix.Umask(0o077)
 		cfg.Work.Umask = &mask
 	}
-	n, err := node.Open(cmd.Context(), cfg)
+	return runNode(cmd.Context(), a, f, cfg)
+}
+
+// runNode runs a node until signalled ends. When the node is asked to restart, the binary on disk replaces this process.
+func runNode(signalled context.Context, a *app, f *upFlags, cfg node.Config) error {
+	ctx, cancel := context.WithCancelCause(signalled)
+	defer cancel(nil)
+	program, err := newNodeProgram(cancel)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithCancel(cmd.Context())
-	defer cancel()
-	defer context.AfterFunc(cmd.Context(), func() { a.note("%s", f.sayStop(n, context.Cause(cmd.Context()))) })()
+	restarts := func() bool { return errors.Is(context.Cause(ctx), errRestart) && signalled.Err() == nil }
+	cfg.Program = program
+	cfg.Work.KeepOnStop = func() bool { return restarts() || f.keeps(context.Cause(signalled)) }
+	reapKeeper(cfg.DataDir)
+	n, err := node.Open(signalled, cfg)
+	if err != nil {
+		return err
+	}
+	program.remember(cfg, n.API.URL())
+	defer context.AfterFunc(signalled, func() { a.note("%s", f.sayStop(n, context.Cause(signalled))) })()
 	var beside sync.WaitGroup
 	beside.Go(func() { tellReady(ctx, a, n, !f.noInvite); tellPage(ctx, a, n, cfg.DataDir) })
 	beside.Go(func() { onHangup(ctx, n.Recheck) })
@@ -185,9 +203,16 @@ func runUp(cmd *cobra.Command, a *app, f *upFlags) error {
 		beside.Go(func() { paceGC(ctx) })
 	}
 	err = n.Run(ctx)
-	cancel()
+	cancel(nil)
 	beside.Wait()
-	return errors.Join(err, n.Close())
+	if err = errors.Join(err, n.Close()); !restarts() {
+		return err
+	}
+	a.explain(err) // the next start recovers from an untidy stop
+	if cfg.Work.Umask != nil {
+		unix.Umask(*cfg.Work.Umask) // the next start takes it for its tasks
+	}
+	return program.exec()
 }
 
 // noCores has what the node starts leave no core dumps, unless it asks for them

@@ -68,6 +68,8 @@ func (a *API) routes(s Service) []route {
 		(&logAPI{s, s, a.streams, a.limits.Heartbeat}).routes(),
 		(&attachAPI{s}).routes(),
 		(&retentionAPI{s}).routes(),
+		(&webhookAPI{s}).routes(),
+		(&upgradeAPI{s}).routes(),
 		files.routes(),
 		(&suiteAPI{s, files}).routes(),
 		(&sessionAPI{auth: a.auth, keys: s, mesh: s}).routes(),

@@ -32,6 +32,8 @@ type Service interface {
 	Sweeps
 	Attachments
 	Retention
+	Webhooks
+	Upgrades
 }
 
 // Callers tells who calls.

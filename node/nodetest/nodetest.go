@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -40,6 +41,8 @@ type Mesh struct {
 	Calibrate func(ctx context.Context, dir string, memory int64) (speed.Result, error)
 	// MaxReplicas is what nodes that run from now on take for it; 0 is the default.
 	MaxReplicas int
+	// Receiver answers the requests of all webhooks. It must be set before one is added.
+	Receiver http.Handler
 
 	sim     *meshtest.Sim
 	invite  string
@@ -59,6 +62,8 @@ type Node struct {
 	GPU quiet.GPUs
 	// Leaf is what its flags say of being a leaf; nil when they say nothing.
 	Leaf *bool
+	// Binary is the binary on its disk.
+	Binary Binary
 
 	slept  atomic.Int64 // nanoseconds that its machine has slept
 	dir    string
@@ -146,10 +151,10 @@ func (m *Mesh) Run(t *testing.T, i int) {
 	cfg := node.Config{
 		DataDir: n.dir, Hostname: string(rune('a' + i)), Version: "test", Logger: slog.New(slog.DiscardHandler),
 		Work: node.WorkConfig{WorkerID: labmesh.WorkerID(fmt.Sprint("w", i)), Slots: Slots, Resources: n.Resources}, Log: node.LogConfig{MaxReplicas: m.MaxReplicas, Leaf: n.Leaf},
-		Children: node.Children{Calibrate: m.Calibrate},
+		Children: node.Children{Calibrate: m.Calibrate}, Program: &n.Binary,
 		Parts: node.Parts{
 			Libp2p: m.sim.Stranger(t, i).Libp2p, Backend: n.ledger, Log: n.log, Runners: m.runners, NoHTTP: true, NoDiscovery: true, CalibrateEvery: CalibrateEvery,
-			Capabilities: &n.Has, Feature: n.Feature, Uptime: n.uptime,
+			Capabilities: &n.Has, Feature: n.Feature, Uptime: n.uptime, Webhooks: toReceiver{m},
 		},
 	}
 	if n.GPU != nil {

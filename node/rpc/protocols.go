@@ -17,5 +17,6 @@ const (
 	CollectedProtocol = "/labmesh/collected/1"
 	LookProtocol      = "/labmesh/look/1"
 	PeersProtocol     = "/labmesh/peers/1"
+	UpgradeProtocol   = "/labmesh/upgrade/1"
 	LendProtocol      = "/labmesh/lend/1" // what the owner of a machine says
 )

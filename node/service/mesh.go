@@ -120,6 +120,11 @@ func (s *Mesh) warnings(st api.Status) (out []string) {
 			out = append(out, fmt.Sprintf("worker %s (%s): %s", w.ID, w.Hostname, c.Slower))
 		}
 	}
+	for box := range s.log.View().Webhooks.All() {
+		if n := box.Dead.Len(); n > 0 {
+			out = append(out, fmt.Sprintf("webhook %s has dead letters (%d): see labmesh webhook failed %[1]s", box.Name, n))
+		}
+	}
 	if s.self.Warning != "" {
 		out = append(out, s.self.Warning)
 	}

@@ -28,6 +28,8 @@ type Config struct {
 	Files    *files.Files
 	Vault    *vault.Vault
 	Attempts *attempts.Attempts
+	Webhooks httpapi.Webhooks
+	Upgrades httpapi.Upgrades
 	Logger   *slog.Logger
 
 	// Heard is when a light worker that is attached to this node was last heard of, and what it was doing.
@@ -69,6 +71,8 @@ type Service struct {
 	*Records
 	*backups
 	*retention
+	httpapi.Webhooks
+	httpapi.Upgrades
 }
 
 var _ httpapi.Service = (*Service)(nil)
@@ -77,6 +81,7 @@ var _ httpapi.Service = (*Service)(nil)
 func New(c Config) *Service {
 	log := c.Log
 	s := &Service{
+		Webhooks: c.Webhooks, Upgrades: c.Upgrades,
 		Keys:      &Keys{log: log, mesh: c.Mesh, vault: c.Vault, logger: c.Logger, replays: security.NewReplays(time.Now())},
 		projects:  &projects{log: log},
 		resources: &resources{log: log}, schedules: &schedules{log: log}, sweeps: &sweeps{log: log},

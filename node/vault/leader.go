@@ -142,6 +142,13 @@ func (v *Vault) sealAnew(ctx context.Context, view state.View) error {
 			})
 		}
 	}
+	for box := range view.Webhooks.All() {
+		again(box.Target, func(s labmesh.Sealed) {
+			fresh := box.Webhook
+			fresh.Target, fresh.Revision = s, fresh.Revision+1
+			cmds = append(cmds, labmesh.PutWebhook{Webhook: fresh})
+		})
+	}
 	if len(cmds) > 0 {
 		if _, err := v.cfg.Replica.ProposeHere(ctx, cmds...); err != nil {
 			errs = append(errs, err)

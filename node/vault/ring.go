@@ -120,6 +120,9 @@ func neededKeys(view state.View) map[string]bool {
 			ids[s.Sealed.Key] = true
 		}
 	}
+	for box := range view.Webhooks.All() {
+		ids[box.Target.Key] = true
+	}
 	for k := range view.Access.TokenKeys() {
 		ids[k.Secret.Key] = true
 	}
