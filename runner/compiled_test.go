@@ -98,3 +98,27 @@ func TestAssertsAreRewrittenOnceForASuite(t *testing.T) {
 		t.Errorf("the failure is said to be elsewhere:\n%s", failed.Message)
 	}
 }
+
+// TestLaterRunsOfARepositoryFindItsModules unless they are another submitter's. A kept module hides no error of the compiler.
+func TestLaterRunsOfARepositoryFindItsModules(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "python3")
+	needPytest(t)
+	const id = "test_a.py::test_1"
+	b := newBed(t)
+	run := func(name, by string, verdict labmesh.TestVerdict, args ...string) os.FileInfo {
+		a := b.attempt(t, map[string]string{"test_a.py": "def test_1():\n    import lib\n", "lib.py": `DIGIT = "\d"`, "pytest.ini": "[pytest]\nfilterwarnings = ignore\n"},
+			suite.Config{Suite: name, Framework: suite.Pytest, Cases: []string{id}, Args: args})
+		a.Task.By, a.Task.Spec.Labels = by, map[string]string{"repository": "lib"}
+		b.run(t, a).want(t, id, verdict, "")
+		return must.Get(os.Stat(filepath.Join(a.Tmp(), "labmesh-suite", "compiled", "lib.py.0.pyc")))(t)
+	}
+	first := run("1", "ci", labmesh.TestPassed)
+	if os.SameFile(first, run("2", "guest", labmesh.TestPassed)) {
+		t.Error("another submitter got the module")
+	}
+	if !os.SameFile(first, run("3", "ci", labmesh.TestPassed)) {
+		t.Error("the next run compiled the module again")
+	}
+	run("4", "ci", labmesh.TestFailed, "-W", "error")
+}

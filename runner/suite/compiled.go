@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/internal/portable"
 	"github.com/labmesh/labmesh/worker"
 )
@@ -20,8 +21,8 @@ const (
 )
 
 // Compiled remembers where the ended chunks of suites left the modules that Python compiled for
-// them, and Go where it may write nowhere else, for the next chunk of the same suite on this worker, which
-// would compile the whole project anew. The files are in the attempts' own directories, and go with these. The zero value is ready to
+// them, and Go where it may write nowhere else, for the next chunk of the same project on this worker, which
+// would compile all of it again. The files are in the attempts' own directories, and go with these. The zero value is ready to
 // use, by several goroutines too.
 type Compiled struct {
 	mu    sync.Mutex
@@ -50,14 +51,21 @@ type leftover struct {
 	dir string // of the attempt
 }
 
-// origin is whose modules they are: nobody gets what the tests of another may have written there.
-type origin struct{ by, project, bundle, suite string }
+// origin is whose modules they are: nobody gets what the tests of another submitter may have written there.
+type origin struct{ by, project, repository, bundle, suite string }
 
+// originOf has later runs of a repository find the modules of earlier ones, as in __pycache__ at home. Tests in a sandbox
+// are not trusted, so what they leave stays within their run.
 func originOf(a worker.Attempt, suite string) origin {
-	return origin{a.Task.By, a.Task.Project, a.Task.Spec.Bundle, suite}
+	spec := a.Task.Spec
+	of := origin{by: a.Task.By, project: a.Task.Project, repository: spec.Labels["repository"]}
+	if of.repository == "" || spec.Requirements.Sandbox != labmesh.SandboxNone {
+		of.bundle, of.suite = spec.Bundle, suite
+	}
+	return of
 }
 
-// inherit gives a what an ended chunk of its suite left, if there is anything.
+// inherit gives a what an ended chunk of the same origin left, if there is anything.
 func (c *Compiled) inherit(a worker.Attempt, suite string) {
 	for {
 		from, ok := c.take(originOf(a, suite))

@@ -11,7 +11,10 @@ import os
 import re
 import sys
 import time
+import warnings
 import zlib
+from collections.abc import Callable
+from types import CodeType
 
 TEXT_MAX = 3500  # characters of one message
 
@@ -179,7 +182,25 @@ class Compiled:
         self.root, self.kept = os.path.join(here, ""), plan["compiled"]
         self.head = lambda source: MAGIC_NUMBER + b"\3\0\0\0" + source_hash(source)
 
-    def place(self, path, kind=""):
+    def code(self, path: str, source: bytes, make: "Callable[[], CodeType]", kind: str = "") -> CodeType:
+        """The code of a module, kept or made. One that the compiler warns of is not kept, so that every run has the warning."""
+        file = self.place(path, kind)
+        code = self.find(file, source, path)
+        if code is not None:
+            return code
+        show, shown = warnings._showwarnmsg, []
+        warnings._showwarnmsg = lambda message: (shown.append(message), show(message))
+        try:
+            code = make()
+        finally:
+            warnings._showwarnmsg = show
+        if not shown:
+            self.keep(file, source, code)
+        return code
+
+    def place(self, path, kind):
+        if any(rule[0] == "error" for rule in warnings.filters):  # then the filters decide whether a module compiles
+            kind += ".%x" % zlib.crc32(ascii(warnings.filters).encode())
         return os.path.join(self.kept, "%s.%d%s.pyc" % (path[len(self.root):], sys.flags.optimize, kind))
 
     def keep(self, file, source, code):
@@ -208,27 +229,24 @@ class Compiled:
 
 
 def keep_compiled(plan):
-    """Keeps what Python compiles."""
+    """Keeps what Python's own loader compiles for an import. Other loaders, and py_compile, may make other code of the same source."""
     try:
-        from importlib import _bootstrap_external as loading
         from importlib.machinery import SourceFileLoader
 
         own = Compiled(plan)
-        place_of, compiled = loading.cache_from_source, SourceFileLoader.source_to_code
+        plain, compiler = SourceFileLoader.get_code, SourceFileLoader.source_to_code
     except Exception:
         return  # it takes longer without
 
-    def place(path, *args, **more):
-        path = os.fspath(path)
-        return own.place(path) if path.startswith(own.root) else place_of(path, *args, **more)
+    def get_code(self: SourceFileLoader, fullname: str) -> "CodeType | None":
+        path = self.get_filename(fullname)
+        usual = type(self) is SourceFileLoader and getattr(self.source_to_code, "__func__", None) is compiler
+        if not (usual and isinstance(path, str) and path.startswith(own.root)):
+            return plain(self, fullname)
+        source = self.get_data(path)
+        return own.code(path, source, lambda: compiler(self, source, path))
 
-    def compile_and_keep(self, data, path, *args, **more):
-        code = compiled(self, data, path, *args, **more)
-        if isinstance(path, str) and path.startswith(own.root):
-            own.keep(place(path), data, code)
-        return code
-
-    loading.cache_from_source, SourceFileLoader.source_to_code = place, compile_and_keep
+    SourceFileLoader.get_code = get_code
 
 
 def as_read(name):

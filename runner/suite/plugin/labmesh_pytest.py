@@ -396,23 +396,17 @@ def keep_rewritten(pytest, helpers, plan):
     try:
         from _pytest.assertion import rewrite
 
-        own, plain = helpers.Compiled(plan), rewrite._rewrite_test
+        own, plain, rewriter = helpers.Compiled(plan), rewrite._rewrite_test, rewrite.rewrite_asserts
     except Exception:
         return  # it takes longer without
 
-    def find_or_rewrite(fn, *args):
+    def find_or_rewrite(fn, config):
         path = os.fspath(fn)
-        if not path.startswith(own.root):
-            return plain(fn, *args)
+        if not path.startswith(own.root) or rewrite.rewrite_asserts is not rewriter or config is None or config.getini("enable_assertion_pass_hook"):
+            return plain(fn, config)
         with open(path, "rb") as f:
             source = f.read()
-        file = own.place(path, ".pytest-" + pytest.__version__)
-        code = own.find(file, source, path)
-        if code is not None:
-            return os.stat(path), code
-        status, code = plain(fn, *args)
-        own.keep(file, source, code)
-        return status, code
+        return os.stat(path), own.code(path, source, lambda: plain(fn, config)[1], ".pytest-" + pytest.__version__)
 
     rewrite._rewrite_test = find_or_rewrite
 
