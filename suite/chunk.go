@@ -67,7 +67,6 @@ func (c *chunk) filesStarted(files int, inCases float64, start *estimate.Start, 
 		return false
 	}
 	took := max(now.Sub(c.progress).Seconds()-inCases, 0)
-	c.ran += took // it is no overhead of the chunk
 	for range files {
 		start.Took(max(took/float64(files)*c.worker.Speed(), startLeast))
 	}

@@ -148,7 +148,11 @@ func newPlan(q *Queue, now time.Time) *plan {
 	}
 	all, sure, squares := 0.0, 0.0, 0.0
 	for i := range q.backlog.groups {
-		all, sure, squares = all+q.backlog.groups[i].seconds, sure+q.backlog.groups[i].sure, squares+q.backlog.groups[i].squares
+		g := &q.backlog.groups[i]
+		all, sure, squares = all+g.seconds, sure+g.sure, squares+g.squares
+		if len(g.waiting) > 0 {
+			sure += g.waiting[0].Case.Start
+		}
 	}
 	p.waits = all
 	if p.away = math.Inf(1); squares > 0 {

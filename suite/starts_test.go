@@ -20,10 +20,10 @@ func TestFilesWithAStartOfTheirOwnAreShared(t *testing.T) {
 		known        float64 // and when all is
 		begins       int     // how often one is started with, then
 	}{
-		"quick tests":         {12, 4, 2, 0.02, 0.02, []float64{1, 1}, 1.25, 1.1, 12},
-		"many small packages": {60, 10, 0.4, 0.001, 0.001, []float64{1, 1}, 1.15, 1.1, 60},
+		"quick tests":         {12, 4, 2, 0.02, 0.02, []float64{1, 1}, 1.25, 1.04, 12},
+		"many small packages": {60, 10, 0.4, 0.001, 0.001, []float64{1, 1}, 1.15, 1.05, 60},
 		"more workers":        {12, 4, 2, 0.02, 0.02, []float64{1, 1, 1, 1}, 1.5, 1.2, 12},
-		"one long package":    {8, 10, 1, 0.01, 3, []float64{1, 1}, 1.9, 1.25, 11},
+		"one long package":    {8, 10, 1, 0.01, 3, []float64{1, 1}, 1.9, 1.12, 9},
 		"only one package":    {1, 20, 1, 1, 1, []float64{1, 1}, 1.6, 1.3, 4},
 		"unequal workers":     {20, 4, 1, 0.05, 0.05, []float64{1, 0.4}, 1.35, 1.25, 20},
 	} {

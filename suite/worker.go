@@ -28,7 +28,8 @@ type worker struct {
 
 // ended learns from the end of a chunk.
 func (w *worker) ended(c *chunk, end End, now time.Time) {
-	if !c.started.IsZero() && len(c.left) == 0 && c.seen > 0 && (end.OK || end.Cause == labmesh.CauseExit) {
+	// The start of a chunk cannot be told from the start of its first file, where files have one.
+	if c.starts == nil && !c.started.IsZero() && len(c.left) == 0 && c.seen > 0 && (end.OK || end.Cause == labmesh.CauseExit) {
 		w.start.Took(min(max(now.Sub(c.started).Seconds()-c.ran, overheadLeast), overheadMost))
 	}
 	switch {

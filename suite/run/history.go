@@ -28,30 +28,42 @@ const recent = `WITH recent AS (
 mid AS (SELECT file, name, parameters, median(seconds) AS m FROM recent GROUP BY ALL)
 `
 
-// What Go packages took before their first test, as chunks have told.
+// What the Go packages of a repository took before their first test, as chunks have told. It is the lower quartile: the
+// first run on a machine compiles everything, and says little of the next.
 const (
 	packageStart = 1.0 // seconds, where nobody has
 	packageDays  = 30
-	started      = `SELECT s.key, median(s.value::DOUBLE) FROM distributed_tasks AS t, json_each(t.result, '$.starts') AS s
-WHERE t.type = 'test' AND t.end_time > now()::TIMESTAMP - INTERVAL %d DAY AND t.result::VARCHAR LIKE '%%"starts":{%%' GROUP BY ALL`
+	started      = `SELECT s.key, quantile_disc(s.value::DOUBLE, 0.25) FROM distributed_tasks AS t, json_each(t.result, '$.starts') AS s
+WHERE t.type = 'test' AND t.end_time > now()::TIMESTAMP - INTERVAL %d DAY AND t.result::VARCHAR LIKE '%%"starts":{%%'
+  AND coalesce(t.labels->>'repository', '') = %s GROUP BY ALL`
 )
 
-// recallStarts looks up what the packages of cases took before their first test, and returns what one is thought to take of which
-// nobody knows.
-func (r *runner) recallStarts(cases []suite.Case) (usual float64) {
-	if r.cfg.Framework != Go {
+// askStarts looks up what Go packages took before their first test, while the tests are collected. It is nil for other frameworks.
+func (l *link) askStarts() <-chan map[string]float64 {
+	if l.cfg.Framework != Go {
+		return nil
+	}
+	answer := make(chan map[string]float64, 1)
+	l.jobs.Go(func() {
+		sql := fmt.Sprintf(started, packageDays, quote(l.cfg.Task.Labels["repository"]))
+		reply, _ := l.cfg.Mesh.Query(l.work, api.QueryRequest{SQL: sql, MaxRows: api.QueryRowsMax}) // without an answer the run will show it
+		took := make(map[string]float64, len(reply.Rows))
+		for _, row := range reply.Rows {
+			if len(row) == 2 {
+				took[asText(row[0])] = asNumber(row[1])
+			}
+		}
+		answer <- took
+	})
+	return answer
+}
+
+// setStarts gives cases the starts of their packages, and returns what a package is thought to take that never ran.
+func setStarts(cases []suite.Case, answer <-chan map[string]float64) (usual float64) {
+	if answer == nil {
 		return 0
 	}
-	reply, err := r.cfg.Mesh.Query(r.link.work, api.QueryRequest{SQL: fmt.Sprintf(started, packageDays), MaxRows: api.QueryRowsMax})
-	if err != nil {
-		return packageStart // the run will show it
-	}
-	took := make(map[string]float64, len(reply.Rows))
-	for _, row := range reply.Rows {
-		if len(row) == 2 {
-			took[asText(row[0])] = asNumber(row[1])
-		}
-	}
+	took := <-answer
 	starts := estimate.NewTimes(packageStart)
 	for i, c := range cases {
 		if cases[i].Start = took[c.File]; cases[i].Start > 0 {

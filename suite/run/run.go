@@ -110,6 +110,7 @@ func (r *runner) all(ctx context.Context) error {
 		return err
 	}
 	r.fleet.look()
+	starts := r.link.askStarts()
 	cases, err := r.collector.cases(ctx)
 	if err != nil || ctx.Err() != nil {
 		r.collector.shut()
@@ -120,7 +121,7 @@ func (r *runner) all(ctx context.Context) error {
 	r.queue = suite.New(cases, suite.Options{
 		Retries: r.cfg.Retries, FailFast: r.cfg.FailFast, MaxFail: r.cfg.MaxFail, Parallel: r.cfg.Shards.Parallel, Overhead: r.collector.overhead, Together: r.cfg.Together,
 		Divisible:   r.cfg.Framework == Pytest || r.cfg.Framework == Unittest,
-		Start:       r.recallStarts(cases),
+		Start:       setStarts(cases, starts),
 		Quarantined: func(id string) bool { return r.cfg.Quarantine.Holds(id, r.link.began) },
 	})
 	if r.cfg.CollectOnly {
