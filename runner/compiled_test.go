@@ -122,3 +122,26 @@ func TestLaterRunsOfARepositoryFindItsModules(t *testing.T) {
 	}
 	run("4", "ci", labmesh.TestFailed, "-W", "error")
 }
+
+// TestKeptModulesChangeNoVerdict where the same source compiles to other code, or with a warning.
+func TestKeptModulesChangeNoVerdict(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "python3")
+	needPytest(t)
+	const id = "test_a.py::test_1"
+	b := newBed(t)
+	tree := map[string]string{"lib.py": "def check(): assert 0\n", "odd.py": "x = 1\ny = x is 1\n", "test_a.py": `import importlib.machinery, os, py_compile, pytest
+class Loader(importlib.machinery.SourceFileLoader):
+    def source_to_code(self, data, path): return super().source_to_code(b"other", path)
+def test_1(tmp_path):
+    path = os.path.abspath("lib.py")
+    py_compile.compile(path, str(tmp_path / "lib.pyc"), optimize=2)
+    import lib
+    with pytest.raises(AssertionError): lib.check()
+    assert Loader("lib", path).get_code("lib").co_names == ("other",)
+    with pytest.warns(SyntaxWarning): import odd
+`}
+	for range 2 {
+		b.run(t, b.attempt(t, tree, suite.Config{Suite: "s", Framework: suite.Pytest, Cases: []string{id}})).want(t, id, labmesh.TestPassed, "")
+	}
+}

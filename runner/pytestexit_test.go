@@ -25,3 +25,27 @@ def test_next(): pass
 	c.want(t, cases[2], labmesh.TestCrashed, "broken")
 	c.want(t, cases[3], labmesh.TestPassed, "")
 }
+
+// TestASessionThatEndsBadlyOutsideATestFailsTheSuite, as when a plugin finds a leak.
+func TestASessionThatEndsBadlyOutsideATestFailsTheSuite(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	b := newBed(t)
+	confs := map[string]string{"a leak": `import pytest
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtestloop():
+    yield
+    pytest.exit("a leak", 7)
+`}
+	if !testing.Short() { // the interpreter has ten seconds to end
+		confs["exit code 3"] = `import threading, time
+def pytest_sessionfinish(session):
+    session.exitstatus = 3
+    threading.Thread(target=time.sleep, args=(600,)).start()
+`
+	}
+	for says, conf := range confs {
+		tree := map[string]string{"conftest.py": conf, "test_a.py": "def test_a(): pass\n"}
+		b.run(t, b.attempt(t, tree, suite.Config{Framework: suite.Pytest, Cases: []string{"test_a.py::test_a"}})).want(t, "pytest::", labmesh.TestError, says)
+	}
+}

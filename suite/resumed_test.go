@@ -18,6 +18,9 @@ func TestWhatHadEndedIsNotRunAgain(t *testing.T) {
 		{record("failed", labmesh.TestFailed)},
 		{record("gone", labmesh.TestPassed)},
 	} {
+		if i > 0 {
+			chunk[0].Try = 2
+		}
 		q.Resumed(suite.Source{Task: "t", Attempt: i + 1, Worker: "w0"}, chunk, start)
 	}
 	want := map[string]labmesh.TestVerdict{"passed": labmesh.TestPassed, "flaky": labmesh.TestPassed, "failed": labmesh.TestFailed, "once": labmesh.TestFailed}

@@ -54,6 +54,19 @@ func TestWhatWasTornDownBadlyIsNotTriedAgain(t *testing.T) {
 	}
 }
 
+// TestOnlyARetryClearsAFailure: another record of the same try is of another test with that name.
+func TestOnlyARetryClearsAFailure(t *testing.T) {
+	t.Parallel()
+	q := suite.New([]suite.Case{{ID: "f.py", File: "f.py", Whole: true}}, suite.Options{})
+	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
+	c, src := hand(t, q, start), suite.Source{Task: "t1", Attempt: 1, Worker: "w1"}
+	q.Recorded(c.ID, src, 0, []labmesh.TestCase{record("a", labmesh.TestFailed), record("a", labmesh.TestPassed)}, start)
+	q.Ended(c.ID, src, suite.End{Started: true, Cause: labmesh.CauseExit}, start)
+	if r := q.Results()[0]; r.Verdict != labmesh.TestFailed || r.Flaky {
+		t.Errorf("%+v", r)
+	}
+}
+
 // TestASkippedRetryClearsNoFailure: alone a test may not find what others leave behind, and skip itself.
 func TestASkippedRetryClearsNoFailure(t *testing.T) {
 	t.Parallel()

@@ -182,7 +182,7 @@ func (v *verdicts) ran(it *item, run Run, mine bool) (again bool) {
 		v.failures++
 	}
 	bad := slices.ContainsFunc(it.Runs, func(r Run) bool { return r.Verdict.Bad() })
-	if at := len(it.Runs); bad && it.Verdict.Bad() && !proves(run) { // the failure stands, and what it says
+	if at := len(it.Runs); bad && it.Verdict.Bad() && !proves(run, it.Last()) { // the failure stands, and what it says
 		it.Runs = slices.Insert(it.Runs, at-1, run)
 	} else {
 		it.Runs, it.Verdict = append(it.Runs, run), run.Verdict
@@ -208,10 +208,10 @@ func (v *verdicts) ran(it *item, run Run, mine bool) (again bool) {
 	return false
 }
 
-// proves reports whether a run says more than one that failed before it. A test that skips itself when it is tried again, as
-// one does that finds nothing of what others leave behind, has not passed.
-func proves(r Run) bool {
-	return r.Verdict != labmesh.TestSkipped && r.Verdict != labmesh.TestXFailed
+// proves reports whether a run says more than one that failed before it. Only a retry can pass for it. A test that skips
+// itself when it is tried again, as one does that finds nothing of what others leave behind, has not passed.
+func proves(r, failed Run) bool {
+	return r.Verdict.Bad() || r.Try > failed.Try && r.Verdict != labmesh.TestSkipped && r.Verdict != labmesh.TestXFailed
 }
 
 // tornDown reports whether a test passed, and what was taken down after it did not. That may have been set up for

@@ -236,7 +236,7 @@ func (c *commandRun) caseOf(t junit.Result) verdict {
 func (c *commandRun) numbered(file, name string) string {
 	at := [2]string{file, name}
 	if c.names[at]++; c.names[at] > 1 {
-		return fmt.Sprintf("%s[%d]", name, c.names[at])
+		return c.numbered(file, fmt.Sprintf("%s[%d]", name, c.names[at])) // another case may be called so
 	}
 	return name
 }

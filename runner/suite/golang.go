@@ -26,6 +26,8 @@ type goChunk struct {
 	flags goFlags
 	log   goLog
 	alone map[string]bool // tests that ran with others when their program died: the next run of each is by itself
+
+	crashes []goCrash // that no single test has explained yet
 }
 
 func newGoChunk(c *chunk) *goChunk {
@@ -53,6 +55,11 @@ func (c *goChunk) run(ctx context.Context) (_ labmesh.Outcome, err error) {
 	c.conf.FailFast = c.conf.FailFast || c.flags.on("failfast")
 	for n := 0; ; n++ {
 		left := c.open()
+		if len(left) == 0 {
+			for _, crash := range c.crashes {
+				c.record(crash.verdict)
+			}
+		}
 		if len(left) == 0 || c.halted || ctx.Err() != nil {
 			return c.outcome(ctx), nil
 		}

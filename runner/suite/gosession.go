@@ -234,6 +234,9 @@ func (s *goSession) say(v verdict) {
 	if s.ended++; v.verdict.Bad() {
 		s.bad++
 	}
+	if v.verdict == labmesh.TestCrashed || v.verdict == labmesh.TestTimeout {
+		s.c.crashes = slices.DeleteFunc(s.c.crashes, func(c goCrash) bool { return slices.Contains(c.suspects, v.id) })
+	}
 	s.c.record(v)
 }
 
@@ -264,14 +267,11 @@ func (s *goSession) conclude(exit process.Exit, err error) (alone []string) {
 		s.crashed(under[0], exit, err)
 		return nil
 	case len(under) > 1:
-		for _, name := range under {
-			alone = append(alone, s.want[name])
-		}
-		return alone
+		return s.crashedTogether(under, exit, err)
 	}
 	s.release()
 	why := s.said.why()
-	if s.clean && s.ended > 0 && exit.Code != 0 && !s.passed && s.bad == 0 {
+	if s.ended > 0 && (exit.Code != 0 || exit.Signal != 0) && !s.passed && s.bad == 0 {
 		s.say(verdict{file: s.dirOf, verdict: labmesh.TestError, message: fmt.Sprintf("its tests passed, and then it failed: %s\n%s", ending(exit, err), why)})
 	}
 	s.rest(why, exit)
@@ -332,4 +332,24 @@ func (s *goSession) crashed(top string, exit process.Exit, err error) {
 		v.id, v.name = id, name
 		s.say(v)
 	}
+}
+
+// goCrash is the death of a test program while several tests ran. Unless one of them dies alone too, it is an error of the
+// package: some tests break only side by side, as by concurrent writes to a map.
+type goCrash struct {
+	suspects []string // ids
+	verdict  verdict
+}
+
+// crashedTogether notes that the program died while these tests ran, and returns their ids.
+func (s *goSession) crashedTogether(names []string, exit process.Exit, err error) (ids []string) {
+	var printed strings.Builder
+	for _, name := range names {
+		ids = append(ids, s.want[name])
+		printed.WriteString(s.tests[name].text())
+	}
+	text := printed.String() + s.said.all()
+	s.c.crashes = append(s.c.crashes, goCrash{ids, verdict{file: s.dirOf, verdict: labmesh.TestError,
+		message: fmt.Sprintf("crashed while running %s side by side, and with none of them alone: %s\n%s", strings.Join(names, ", "), goEnding(exit, err, text), text)}})
+	return ids
 }

@@ -66,6 +66,7 @@ type session struct {
 	well      bool // the test that ended the session said that all is well
 	done      bool
 	doneAt    time.Time
+	code      int  // with which it meant to exit when it was done
 	lingered  bool // it was done, and had to be killed
 	ended     int  // verdicts
 	bad       int  // those that were bad before it
@@ -143,7 +144,7 @@ func (s *session) line(line []byte) {
 	case kindInterrupted:
 		s.interrupt, s.well = e.Text, e.Verdict == labmesh.TestSkipped
 	case kindDone:
-		s.done, s.found.importing = true, ""
+		s.done, s.code, s.found.importing = true, e.Code, ""
 	}
 }
 
@@ -256,6 +257,9 @@ func (s *session) diskFull() error {
 // conclude gives verdicts to the cases that the end of the interpreter decides.
 // It reports whether the chunk goes on in another.
 func (s *session) conclude(exit process.Exit, err error) (more bool) {
+	if s.lingered { // alone it exits so, once its last thread has ended
+		exit = process.Exit{Code: s.code}
+	}
 	how := s.how(exit, err)
 	crashed := s.cases[s.running] && !s.c.ended[s.running] && s.late == ""
 	switch {
@@ -272,7 +276,7 @@ func (s *session) conclude(exit process.Exit, err error) (more bool) {
 	for _, id := range s.found.missing {
 		s.explainMissing(id)
 	}
-	died := (exit.Code != 0 || exit.Signal != 0) && !s.lingered // alone it passes, once its last thread has ended
+	died := exit.Code != 0 || exit.Signal != 0
 	switch {
 	case s.c.halted:
 		return false
@@ -285,7 +289,7 @@ func (s *session) conclude(exit process.Exit, err error) (more bool) {
 		return true
 	case s.ended > 0:
 		explained := exit.Code == testsFailed && (s.c.badCases() > s.bad || len(s.found.broken) > 0)
-		if died && !explained && s.interrupt == "" {
+		if died && !explained {
 			s.failedOutside("after the last of its tests it failed", how)
 		}
 		return false // it ended early because it was told to, as by -x

@@ -309,7 +309,7 @@ def settle_names(items, plugin, File):
 def only(name, seen):
     """The name, or for the second of that name name[2]."""
     n = seen[name] = seen.get(name, 0) + 1
-    return name if n == 1 else "%s[%d]" % (name, n)
+    return name if n == 1 else only("%s[%d]" % (name, n), seen)
 
 
 def reason(report):
