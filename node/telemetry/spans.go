@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
+	"encoding/json"
 	"maps"
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/labmesh/labmesh"
@@ -72,13 +72,13 @@ func spansOf(mesh labmesh.MeshID, t *labmesh.Task) []span {
 		values["labmesh.label."+name] = value
 	}
 	root := span{
-		ID: idOf(mesh, t.ID, "task", spanIDBytes), Name: cmp.Or(t.Spec.Name, string(t.Spec.Kind)+" task"), Kind: kindInternal,
+		Name: cmp.Or(t.Spec.Name, string(t.Spec.Kind)+" task"), Kind: kindInternal,
 		Start: t.Created.UnixNano(), End: t.Ended.UnixNano(), Attributes: attributes(values),
 	}
 	if t.Phase != labmesh.Completed {
 		root.Status = statusOf(t.Cause)
 	}
-	root.Trace, root.Parent = parentOf(mesh, t)
+	root.Trace, root.Parent, root.ID = placeOf(mesh, t)
 	spans := []span{root}
 	add := func(name string, from, to time.Time) *span {
 		spans = append(spans, span{
@@ -108,18 +108,24 @@ func spansOf(mesh labmesh.MeshID, t *labmesh.Task) []span {
 	return spans
 }
 
-// parentOf is the trace that a task belongs to, and the span above it, if any. The chunks of a suite are below the suite.
-// A label traceparent puts a task into the trace of its submitter.
-func parentOf(mesh labmesh.MeshID, t *labmesh.Task) (trace, parent string) {
+// placeOf is the trace that a task belongs to, the span above it, if any, and its own span. The chunks of a suite are below
+// the suite. A label traceparent puts a task into the trace of its submitter.
+func placeOf(mesh labmesh.MeshID, t *labmesh.Task) (trace, parent, id string) {
 	top := t.ID
-	if suite := labmesh.SuiteTaskPrefix + t.Spec.Labels["suite"]; t.Spec.Kind == labmesh.Test && t.Spec.Labels["suite"] != "" && strings.HasPrefix(string(t.ID), suite) {
-		top = labmesh.TaskID(suite)
-		parent = idOf(mesh, top, "task", spanIDBytes)
+	var config struct {
+		Suite string `json:"suite"`
 	}
+	if (t.Spec.Kind == labmesh.Suite || t.Spec.Kind == labmesh.Test) && json.Unmarshal(t.Spec.Config, &config) == nil && config.Suite != "" {
+		top = labmesh.TaskID(labmesh.SuiteTaskPrefix + config.Suite) // the task of a suite with a key has another id
+	}
+	trace, id = idOf(mesh, top, "trace", traceIDBytes), idOf(mesh, top, "task", spanIDBytes)
 	if m := traceparent.FindStringSubmatch(t.Spec.Labels["traceparent"]); m != nil {
-		return m[1], cmp.Or(parent, m[2])
+		trace, parent = m[1], m[2]
 	}
-	return idOf(mesh, top, "trace", traceIDBytes), parent
+	if top != t.ID && t.Spec.Kind == labmesh.Test {
+		parent, id = id, idOf(mesh, t.ID, "task", spanIDBytes)
+	}
+	return trace, parent, id
 }
 
 func idOf(mesh labmesh.MeshID, task labmesh.TaskID, part string, bytes int) string {

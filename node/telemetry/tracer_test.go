@@ -52,10 +52,10 @@ func TestChunksAreBelowTheirSuiteAndThatBelowItsSubmitter(t *testing.T) {
 	t.Parallel()
 	const trace, parent = "0af7651916cd43dd8448eb211c80319c", "b7ad6b7169203331"
 	for header, want := range map[string]string{"": "", "nonsense": "", "00-" + trace + "-" + parent + "-01": parent} {
-		labels := map[string]string{"suite": "s", "traceparent": header}
-		suite := spansOf("m", &labmesh.Task{ID: labmesh.SuiteTaskPrefix + "s", Spec: &labmesh.Spec{Kind: labmesh.Suite, Labels: labels}})[0]
-		chunk := spansOf("m", &labmesh.Task{ID: labmesh.SuiteTaskPrefix + "s-1", Spec: &labmesh.Spec{Kind: labmesh.Test, Labels: labels}})[0]
-		if chunk.Trace != suite.Trace || chunk.Parent != suite.ID || suite.Parent != want || (suite.Trace == trace) != (want != "") {
+		labels, config := map[string]string{"traceparent": header}, json.RawMessage(`{"suite":"s"}`)
+		suite := spansOf("m", &labmesh.Task{ID: "with-a-key", Spec: &labmesh.Spec{Kind: labmesh.Suite, Config: config, Labels: labels}})[0]
+		chunk := spansOf("m", &labmesh.Task{ID: labmesh.SuiteTaskPrefix + "s-1", Spec: &labmesh.Spec{Kind: labmesh.Test, Config: config, Labels: labels}})[0]
+		if chunk.ID == suite.ID || chunk.Trace != suite.Trace || chunk.Parent != suite.ID || suite.Parent != want || (suite.Trace == trace) != (want != "") {
 			t.Errorf("traceparent %q:\n%+v\n%+v", header, suite, chunk)
 		}
 	}
