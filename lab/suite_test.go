@@ -25,6 +25,7 @@ type suiteReport struct {
 	Seconds float64
 	OK      bool
 	Chunks  int
+	Known   int `json:"known_times"`
 	Counts  struct{ Total, Passed, Failed, Crashed, Flaky, NotRun int }
 	Cases   []struct {
 		ID, Verdict string
@@ -172,5 +173,27 @@ func TestEachTestOfASuiteHasOneVerdict(t *testing.T) {
 	}
 	if err := xml.Unmarshal(text, &doc); err != nil || doc.Tests != 43 || doc.Errors != 1 {
 		t.Errorf("the JUnit file has %d tests and %d errors (%v)", doc.Tests, doc.Errors, err)
+	}
+}
+
+func TestTheSecondRunOfASuiteKnowsItsTimes(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("it builds a Go package")
+	}
+	m := start(t, lab.Config{Nodes: 1, Slots: 1})
+	for _, tree := range []map[string]string{
+		{"test_a.py": "import unittest\nclass A(unittest.TestCase):\n    def test_a(self): pass\n"},
+		{"go.mod": "module a\n", "a_test.go": "package a\nimport \"testing\"\nfunc TestA(*testing.T) {}\n"},
+	} {
+		dir := t.TempDir()
+		for name, text := range tree {
+			must.Do(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+		}
+		for run := range 2 {
+			if rep := suiteRun(t, m.Nodes[0], dir, 0); rep.Known != run {
+				t.Errorf("run %d of %v knows %d times", run+1, tree, rep.Known)
+			}
+		}
 	}
 }

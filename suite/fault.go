@@ -17,7 +17,7 @@ type Fault struct {
 
 // where a failure was raised, as pytest and Python's tracebacks have it.
 var (
-	pytestAt = regexp.MustCompile(`(?m)^(\S+:\d+): `)
+	pytestAt = regexp.MustCompile(`\n(\S+:\d+): `) // much faster than with ^
 	pythonAt = regexp.MustCompile(`File "[^"]+", line \d+`)
 )
 
@@ -99,7 +99,7 @@ func holders(results []Result) map[estimate.Work]bool {
 }
 
 func raisedAt(message string) string {
-	if all := pytestAt.FindAllString(message, -1); len(all) > 0 {
+	if all := pytestAt.FindAllString("\n"+message, -1); len(all) > 0 {
 		return all[len(all)-1]
 	}
 	if all := pythonAt.FindAllString(message, -1); len(all) > 0 {

@@ -18,15 +18,21 @@ const (
 	filesInQuery = 200
 )
 
-// recent is the runs that predictions rest on.
-const recent = `WITH recent AS (
+// recentTimes asks for the speed of each worker, in rows without a file, and for the usual time of each case.
+const recentTimes = `WITH recent AS (
   SELECT file, name, coalesce(parameters, '') AS parameters, worker_id, seconds,
     row_number() OVER (PARTITION BY file, name, parameters ORDER BY log_index DESC) AS n
   FROM test_results
   WHERE verdict IN ('passed', 'failed', 'xfailed', 'xpassed') AND seconds >= 0 AND framework = %s AND time > now()::TIMESTAMP - INTERVAL %d DAY%s
   QUALIFY n <= %d),
 mid AS (SELECT file, name, parameters, median(seconds) AS m FROM recent GROUP BY ALL)
-`
+SELECT NULL AS file, worker_id AS name, '' AS parameters, sum(m) / sum(seconds) AS m
+FROM recent JOIN mid USING (file, name, parameters) WHERE seconds >= 0.005 GROUP BY worker_id HAVING count(*) >= %d
+UNION ALL SELECT file, name, parameters, m FROM mid`
+
+// goTests narrows it to the Go tests of a repository, without subtests.
+const goTests = ` AND name NOT LIKE '%%/%%'
+    AND task_id IN (SELECT task_id FROM distributed_tasks WHERE type = 'test' AND coalesce(labels->>'repository', '') = %s)`
 
 // What the Go packages of a repository took before their first test, as chunks have told. It is the lower quartile: the
 // first run on a machine compiles everything, and says little of the next.
@@ -38,86 +44,81 @@ WHERE t.type = 'test' AND t.end_time > now()::TIMESTAMP - INTERVAL %d DAY AND t.
   AND coalesce(t.labels->>'repository', '') = %s GROUP BY ALL`
 )
 
-// askStarts looks up what Go packages took before their first test, while the tests are collected. It is nil for other frameworks.
-func (l *link) askStarts() <-chan map[string]float64 {
-	if l.cfg.Framework != Go {
-		return nil
-	}
-	answer := make(chan map[string]float64, 1)
-	l.jobs.Go(func() {
-		sql := fmt.Sprintf(started, packageDays, quote(l.cfg.Task.Labels["repository"]))
-		reply, _ := l.cfg.Mesh.Query(l.work, api.QueryRequest{SQL: sql, MaxRows: api.QueryRowsMax}) // without an answer the run will show it
-		took := make(map[string]float64, len(reply.Rows))
-		for _, row := range reply.Rows {
-			if len(row) == 2 {
-				took[asText(row[0])] = asNumber(row[1])
-			}
-		}
-		answer <- took
-	})
-	return answer
+// history is what the ledger knows of earlier runs. Without it a suite runs too, only less well planned.
+type history struct {
+	seconds map[estimate.Work]float64
+	speeds  map[labmesh.WorkerID]float64
+	starts  map[string]float64 // of Go packages
+	err     error
 }
 
-// setStarts gives cases the starts of their packages, and returns what a package is thought to take that never ran.
-func setStarts(cases []suite.Case, answer <-chan map[string]float64) (usual float64) {
-	if answer == nil {
-		return 0
+// askHistory returns a function that gives the history of the cases, once they are known. That of a Go suite is looked up
+// during the collection: none of its tests runs before it is there.
+func (l *link) askHistory() func([]suite.Case) history {
+	if l.cfg.Framework != Go {
+		return func(cases []suite.Case) history { return l.readTimes(inFiles(cases)) }
 	}
-	took := <-answer
+	answer := make(chan history, 1)
+	l.jobs.Go(func() {
+		repository := quote(l.cfg.Task.Labels["repository"])
+		h := l.readTimes(fmt.Sprintf(goTests, repository))
+		reply, _ := l.cfg.Mesh.Query(l.work, api.QueryRequest{SQL: fmt.Sprintf(started, packageDays, repository), MaxRows: api.QueryRowsMax}) // without an answer the run will show it
+		h.starts = make(map[string]float64, len(reply.Rows))
+		for _, row := range reply.Rows {
+			if len(row) == 2 {
+				h.starts[asText(row[0])] = asNumber(row[1])
+			}
+		}
+		answer <- h
+	})
+	return func([]suite.Case) history { return <-answer }
+}
+
+// readTimes looks up what the cases took that a condition chooses, and how fast the workers were at them.
+func (l *link) readTimes(only string) history {
+	sql := fmt.Sprintf(recentTimes, quote(string(l.cfg.Framework)), historyDays, only, historyRuns, speedCases)
+	reply, err := l.cfg.Mesh.Query(l.work, api.QueryRequest{SQL: sql, MaxRows: api.QueryRowsMax})
+	h := history{seconds: make(map[estimate.Work]float64, len(reply.Rows)), speeds: map[labmesh.WorkerID]float64{}, err: err}
+	for _, row := range reply.Rows {
+		switch {
+		case len(row) != 4:
+		case row[0] == nil:
+			h.speeds[labmesh.WorkerID(asText(row[1]))] = asNumber(row[3])
+		default:
+			h.seconds[estimate.Work{Group: asText(row[0]), Name: asText(row[1]), Variant: asText(row[2])}] = asNumber(row[3])
+		}
+	}
+	return h
+}
+
+// recall gives cases their times and workers their speeds. It returns what a Go package that never ran is thought to take
+// before its first test, and 0 for other frameworks.
+func (r *runner) recall(cases []suite.Case, h history) (start float64) {
+	if h.err != nil {
+		r.cfg.Note("labmesh: no history of the tests could be had: %v", h.err)
+	}
+	r.fleet.speeds = h.speeds
 	starts := estimate.NewTimes(packageStart)
 	for i, c := range cases {
-		if cases[i].Start = took[c.File]; cases[i].Start > 0 {
+		if s, ok := h.seconds[estimate.Work{Group: c.File, Name: c.Name, Variant: c.Params}]; ok {
+			cases[i].Seconds = max(s, 1e-4)
+			r.history++
+		}
+		if cases[i].Start = h.starts[c.File]; cases[i].Start > 0 {
 			starts.Took(estimate.Work{Group: c.File}, cases[i].Start)
 		}
+	}
+	if r.cfg.Framework != Go {
+		return 0
 	}
 	starts.Renew(0)
 	return starts.OfGroup("").Seconds
 }
 
-// recall looks up in the ledger what cases took before, and how fast the workers
-// were. Without that a suite runs too, only less well planned.
-func (r *runner) recall(cases []suite.Case) {
-	r.fleet.speeds = map[labmesh.WorkerID]float64{}
-	if len(cases) == 0 {
-		return
-	}
-	with := fmt.Sprintf(recent, quote(string(r.cfg.Framework)), historyDays, inFiles(cases), historyRuns)
-	reply, err := r.cfg.Mesh.Query(r.link.work, api.QueryRequest{SQL: with + "SELECT file, name, parameters, m FROM mid", MaxRows: api.QueryRowsMax})
-	if err != nil {
-		r.cfg.Note("labmesh: no history of the tests could be had: %v", err)
-		return
-	}
-	type key struct{ file, name, params string }
-	took := make(map[key]float64, len(reply.Rows))
-	for _, row := range reply.Rows {
-		if len(row) == 4 {
-			took[key{asText(row[0]), asText(row[1]), asText(row[2])}] = asNumber(row[3])
-		}
-	}
-	for i, c := range cases {
-		if s, ok := took[key{c.File, c.Name, c.Params}]; ok {
-			cases[i].Seconds = max(s, 1e-4)
-			r.history++
-		}
-	}
-	reply, err = r.cfg.Mesh.Query(r.link.work, api.QueryRequest{SQL: with + fmt.Sprintf(`SELECT worker_id, sum(m) / sum(seconds) AS speed
-FROM recent JOIN mid USING (file, name, parameters) WHERE seconds >= 0.005 GROUP BY worker_id HAVING count(*) >= %d`, speedCases)})
-	if err != nil {
-		return // the run will show how fast they are
-	}
-	for _, row := range reply.Rows {
-		if len(row) == 2 {
-			if speed := asNumber(row[1]); speed > 0 {
-				r.fleet.speeds[labmesh.WorkerID(asText(row[0]))] = speed
-			}
-		}
-	}
-}
-
 // inFiles narrows a query to the files of cases, when they are few.
 func inFiles(cases []suite.Case) string {
 	seen := map[string]bool{}
-	var names []string
+	names := []string{"NULL"} // there may be no cases
 	for _, c := range cases {
 		if !seen[c.File] {
 			seen[c.File] = true

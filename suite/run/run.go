@@ -110,18 +110,18 @@ func (r *runner) all(ctx context.Context) error {
 		return err
 	}
 	r.fleet.look()
-	starts := r.link.askStarts()
+	historyOf := r.link.askHistory()
 	cases, err := r.collector.cases(ctx)
 	if err != nil || ctx.Err() != nil {
 		r.collector.shut()
 		return err
 	}
 	cases = r.choose(cases)
-	r.recall(cases)
+	start := r.recall(cases, historyOf(cases))
 	r.queue = suite.New(cases, suite.Options{
 		Retries: r.cfg.Retries, FailFast: r.cfg.FailFast, MaxFail: r.cfg.MaxFail, Parallel: r.cfg.Shards.Parallel, Overhead: r.collector.overhead, Together: r.cfg.Together,
 		Divisible:   r.cfg.Framework == Pytest || r.cfg.Framework == Unittest,
-		Start:       setStarts(cases, starts),
+		Start:       start,
 		Quarantined: func(id string) bool { return r.cfg.Quarantine.Holds(id, r.link.began) },
 	})
 	if r.cfg.CollectOnly {
