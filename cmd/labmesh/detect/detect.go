@@ -23,7 +23,7 @@ const (
 // detect tells the framework of targets, "" when they are programs.
 func detect(targets []target) (suiterun.Framework, error) {
 	found := map[suiterun.Framework]string{}
-	other := ""
+	other, untested := "", ""
 	for _, t := range targets {
 		var of suiterun.Framework
 		var err error
@@ -32,8 +32,12 @@ func detect(targets []target) (suiterun.Framework, error) {
 			if of, err = detectDir(t); err != nil {
 				return "", err
 			}
-			if of == "" {
-				return "", refuse("%s: there are neither Python nor Go tests in it: name the --framework, or a --command that runs them", t.word)
+			if of == "" && !hasGoFiles(t.abs) {
+				return "", noTests(t.word)
+			}
+			if of == "" { // go test takes a package without tests beside others
+				untested = t.word
+				continue
 			}
 		case strings.HasSuffix(t.abs, "_test.go"):
 			of = suiterun.Go
@@ -55,6 +59,8 @@ func detect(targets []target) (suiterun.Framework, error) {
 	}
 	slices.Sort(names)
 	switch {
+	case untested != "" && found[suiterun.Go] == "":
+		return "", noTests(untested)
 	case len(names) == 0:
 		return "", nil
 	case other != "":
@@ -63,6 +69,19 @@ func detect(targets []target) (suiterun.Framework, error) {
 		return "", refuse("%s is run by %s and %s by %s: name the --framework, or run them one after the other", found[names[0]], names[0], found[names[1]], names[1])
 	}
 	return names[0], nil
+}
+
+func noTests(word string) error {
+	return refuse("%s: there are neither Python nor Go tests in it: name the --framework, or a --command that runs them", word)
+}
+
+func hasGoFiles(dir string) bool {
+	for file := range testFiles(dir) {
+		if strings.HasSuffix(file, ".go") {
+			return true
+		}
+	}
+	return false
 }
 
 func detectDir(t target) (suiterun.Framework, error) {

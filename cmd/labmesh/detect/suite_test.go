@@ -57,7 +57,7 @@ func TestWhatTheTestsAreIsFoundOut(t *testing.T) {
 	dir := tree(t, map[string]string{
 		"git/.git/HEAD": "", "git/tests/test_a.py": pytestFile, "git/uni/test_u.py": unittestFile, "git/conf/pytest.ini": "", "git/conf/test_u.py": unittestFile,
 		"git/both/test_a.py": pytestFile, "git/both/a_test.go": goFile, "git/pkg/a_test.go": goFile, "git/none/readme": "", "git/script.py": "print(1)\n", "git/run.sh": "",
-		"mod/go.mod": "module m\n", "mod/sub/a_test.go": goFile, "work/go.work": "go 1.24\nuse (\n\t./a\n\t./b\n)\n", "work/a/go.mod": "module a\n", "work/a/a_test.go": goFile, "work/b/go.mod": "module b\n", "work/b/a_test.go": goFile, "work/c/go.mod": "module c\n", "work/c/a_test.go": goFile, "plain/tests/test_a.py": pytestFile, "plain/conftest.py": "", "plain/mod.py": "",
+		"mod/bare/a.go": "package bare\n", "mod/go.mod": "module m\n", "mod/sub/a_test.go": goFile, "work/go.work": "go 1.24\nuse (\n\t./a\n\t./b\n)\n", "work/a/go.mod": "module a\n", "work/a/a_test.go": goFile, "work/b/go.mod": "module b\n", "work/b/a_test.go": goFile, "work/c/go.mod": "module c\n", "work/c/a_test.go": goFile, "plain/tests/test_a.py": pytestFile, "plain/conftest.py": "", "plain/mod.py": "",
 		"two/test_u.py": unittestFile, "two/test_p.py": "class TestX:\n    st = []\n\n    def test_a(self):\n        pass\n",
 		"named/app/tests.py": unittestFile, "named/testing.py": "", "late/a_test.py": unittestFile, "late/test_b.py": unittestFile,
 		"own/pytest.ini": "[pytest]\npython_files = *_spec.py\n  check_*.py\n", "own/a_spec.py": "def it_works():\n    pass\n", "own/check_b.py": "", "own/script.py": "",
@@ -92,6 +92,9 @@ func TestWhatTheTestsAreIsFoundOut(t *testing.T) {
 		{words: []string{"git/both"}, wrong: "holds Go and Python tests"},
 		{words: []string{"git/both/..."}, framework: "go", root: "git", paths: []string{"./both/..."}},
 		{words: []string{"mod/sub"}, framework: "go", root: "mod", paths: []string{"./sub/..."}},
+		{words: []string{"mod/bare", "mod/sub"}, framework: "go", root: "mod", paths: []string{"./bare/...", "./sub/..."}},
+		{words: []string{"mod/bare"}, wrong: "neither Python nor Go tests"},
+		{words: []string{"git/pkg", "git/none"}, wrong: "neither Python nor Go tests"},
 		{words: []string{"work/a", "work/b/..."}, framework: "go", root: "work", paths: []string{"./a/...", "./b/..."}},
 		{words: []string{"work/c"}, framework: "go", root: "work/c", paths: []string{"./..."}},
 		{words: []string{"plain/tests"}, framework: "pytest", root: "plain/tests", paths: []string{"."}},
