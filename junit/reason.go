@@ -5,14 +5,15 @@ import (
 	"strings"
 )
 
+// A pattern that begins with \n is found much faster than one that begins with ^. It is looked for in "\n"+text.
 var (
-	captured   = regexp.MustCompile(`(?m)^-{3,} ?(Captured .*|.* ---)$`) // from here on is what the test printed
-	pytestSays = regexp.MustCompile(`(?m)^E(?: +(.*))?$(?:\nE(?: .*)?$)*`)
-	goSays     = regexp.MustCompile(`(?m)^\s*([\pL\pN_./-]+\.go:\d+:(?:\d+:)?)[ \t]*(.*)$`)
+	captured   = regexp.MustCompile(`(?m)\n---+ ?(Captured .*|.* ---)$`) // from here on is what the test printed
+	pytestSays = regexp.MustCompile(`(?m)\nE(?: +(.*))?$(?:\nE(?: .*)?$)*`)
+	goSays     = regexp.MustCompile(`(?m)\A\s*([\pL\pN_./-]+\.go:\d+:(?:\d+:)?)[ \t]*(.*)$`)
 	goBuilds   = regexp.MustCompile(`^\s*(?:# .*\n)+`) // names what was not built
 	testify    = regexp.MustCompile(`(?m)^\s*Error:\s+(\S.*)$`)
-	batsSays   = regexp.MustCompile("(?m)^\\((?:in|from) [^)]*\\)\n +(`.*)$")
-	internal   = regexp.MustCompile(`(?m)^INTERNALERROR> (\S.*)$`)
+	batsSays   = regexp.MustCompile("(?m)\n\\((?:in|from) [^)]*\\)\n +(`.*)$")
+	internal   = regexp.MustCompile(`(?m)\nINTERNALERROR> (\S.*)$`)
 	traceback  = "Traceback (most recent call last):\n"
 	takenDown  = "\nin teardown: "
 )
@@ -20,18 +21,18 @@ var (
 // Reason is the line of a failure's message that says what was wrong, as the frameworks write them; "" where there is none.
 func Reason(message string) string {
 	text := strings.ReplaceAll(Text(message).Plain(), "\r", "")
-	if at := captured.FindStringIndex(text); at != nil && strings.TrimSpace(text[:at[0]]) != "" {
+	if at := captured.FindStringIndex("\n" + text); at != nil && strings.TrimSpace(text[:at[0]]) != "" {
 		text = text[:at[0]]
 	}
 	if before, _, more := strings.Cut(text, takenDown); more {
 		text = before // what was wrong first
 	}
-	if said := pytestSays.FindAllStringSubmatch(text, -1); len(said) > 0 {
+	if said := pytestSays.FindAllStringSubmatch("\n"+text, -1); len(said) > 0 {
 		if last := strings.TrimSpace(said[len(said)-1][1]); last != "" { // of exceptions that led to one another the last ended the test
 			return last
 		}
 	}
-	if said := internal.FindAllStringSubmatch(text, -1); len(said) > 0 {
+	if said := internal.FindAllStringSubmatch("\n"+text, -1); len(said) > 0 {
 		return said[len(said)-1][1] // of pytest itself, or of a plugin
 	}
 	if at := strings.LastIndex(text, traceback); at >= 0 {
@@ -41,11 +42,11 @@ func Reason(message string) string {
 			}
 		}
 	}
-	if said := batsSays.FindStringSubmatch(text); said != nil {
+	if said := batsSays.FindStringSubmatch("\n" + text); said != nil {
 		return said[1]
 	}
 	text = goBuilds.ReplaceAllString(text, "")
-	if m := goSays.FindStringSubmatch(text); m != nil && strings.HasPrefix(strings.TrimSpace(text), m[1]) {
+	if m := goSays.FindStringSubmatch(text); m != nil {
 		if said := testify.FindStringSubmatch(text); m[2] == "" && said != nil {
 			m[2] = said[1]
 		}

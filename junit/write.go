@@ -162,6 +162,9 @@ var ansi = regexp.MustCompile(`\x1b\[[0-9;?]*[ -/]*[@-~]`)
 // Plain is t without terminal colours and without the characters that XML cannot
 // hold in any form, which are no text for people either.
 func (t Text) Plain() string {
+	if t.isPlainASCII() {
+		return string(t)
+	}
 	return strings.Map(func(r rune) rune {
 		switch {
 		case r == '\t' || r == '\n' || r == '\r',
@@ -170,4 +173,14 @@ func (t Text) Plain() string {
 		}
 		return -1
 	}, ansi.ReplaceAllString(strings.ToValidUTF8(string(t), "\ufffd"), ""))
+}
+
+// isPlainASCII reports whether t is lines of printable ASCII, as most texts are.
+func (t Text) isPlainASCII() bool {
+	for _, b := range []byte(t) {
+		if b > '~' || b < ' ' && b != '\n' && b != '\t' {
+			return false
+		}
+	}
+	return true
 }

@@ -17,6 +17,9 @@ var (
 	asProperty = strings.NewReplacer("%", "%25", "\r", "%0D", "\n", "%0A", ":", "%3A", ",", "%2C")
 )
 
+// Warning is a warning as GitHub Actions reads it in the output of a step.
+func Warning(text string) string { return "::warning title=labmesh::" + asData.Replace(text) }
+
 // Annotations are the most important failures as GitHub Actions reads them in the output of a step, a line for each. root is
 // where the files of the suite are in the repository, and rest says where the failures are that have no annotation of their own.
 func (r *Run) Annotations(root, rest string) (lines []string) {

@@ -122,8 +122,12 @@ func (r *Run) Verdict() string {
 		}
 	case len(r.Errors) > 0:
 		text = uncollected
+	case c.Total == 0:
+		text = "No " + r.noun() + " ran"
 	case c.NotRun > 0:
 		text = r.some(c.NotRun) + " did not run"
+	case !r.OK && !r.Interrupted: // by a gate on speed or coverage
+		text = "The run failed, though no " + r.noun() + " did"
 	case c.Quarantined > 0:
 		text = r.some(c.Passed) + passed + ", and failures in quarantine do not count"
 	case c.Passed == c.Total:

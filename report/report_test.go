@@ -115,6 +115,21 @@ func TestReportsHaveALimit(t *testing.T) {
 	}
 }
 
+// BenchmarkTenThousandFailures makes all three reports of failures that differ, each with a stack of 25 lines.
+func BenchmarkTenThousandFailures(b *testing.B) {
+	results := make([]suite.Result, 10_000)
+	for i := range results {
+		message := fmt.Sprintf("%sE   AssertionError: case %d\n\ntest_a.py:%[2]d: AssertionError", strings.Repeat("    at <module> a line of a stack\n", 25), i)
+		results[i] = ended("test_a.py", fmt.Sprint("test_", i), labmesh.TestFailed, 1, message)
+	}
+	for b.Loop() {
+		run := Run{Counts: suite.Counts{Total: len(results), Bad: len(results)}, Results: results, Past: map[Test]Past{}}
+		run.Markdown()
+		run.Page()
+		run.Annotations("", "")
+	}
+}
+
 func TestFailuresHaveLines(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -149,15 +164,17 @@ func TestFailuresHaveLines(t *testing.T) {
 func TestVerdictIsASentence(t *testing.T) {
 	t.Parallel()
 	for want, run := range map[string]*Run{
-		"120 tests passed":                     {Counts: suite.Counts{Total: 120, Passed: 120}},
-		"118 of 120 tests passed, none failed": {Counts: suite.Counts{Total: 120, Passed: 118, Skipped: 2}},
-		"119 of 120 tests passed, and failures in quarantine do not count": {Counts: suite.Counts{Total: 120, Passed: 119, Failed: 1, Quarantined: 1}},
+		"120 tests passed":                     {OK: true, Counts: suite.Counts{Total: 120, Passed: 120}},
+		"118 of 120 tests passed, none failed": {OK: true, Counts: suite.Counts{Total: 120, Passed: 118, Skipped: 2}},
+		"119 of 120 tests passed, and failures in quarantine do not count": {OK: true, Counts: suite.Counts{Total: 120, Passed: 119, Failed: 1, Quarantined: 1}},
 		"1 file could not be collected":                                    {Errors: make([]suite.CollectError, 1)},
 		"Interrupted: 3 of 4 tests did not run":                            {Counts: suite.Counts{Total: 4, Passed: 1, NotRun: 3}, Interrupted: true},
 		"2 of 4 tests failed":                                              {Counts: suite.Counts{Total: 4, Bad: 2}},
 		"1 of 4 tests failed, which is new":                                {Counts: suite.Counts{Total: 4, Bad: 1}, Results: example().Results[:1], Past: map[Test]Past{}},
 		"1 of 4 tests failed, but not for the first time":                  {Counts: suite.Counts{Total: 4, Bad: 1}, Results: example().Results[1:2], Past: example().Past},
-		"5 tasks completed":                                                {Counts: suite.Counts{Total: 5, Passed: 5}, Tasks: true},
+		"5 tasks completed":                                                {OK: true, Counts: suite.Counts{Total: 5, Passed: 5}, Tasks: true},
+		"No test ran":                                                      {},
+		"The run failed, though no test did":                               {Counts: suite.Counts{Total: 5, Passed: 5}},
 	} {
 		if got := run.Verdict(); got != want {
 			t.Errorf("%q, want %q", got, want)

@@ -21,7 +21,8 @@ func clean(text string) string {
 
 // cost is how many bytes a character takes in HTML at most.
 func cost(r rune) int {
-	if strings.ContainsRune(`<>&"'+`, r) {
+	switch r {
+	case '<', '>', '&', '"', '\'', '+':
 		return len("&#34;")
 	}
 	return utf8.RuneLen(r)

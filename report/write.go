@@ -1,7 +1,6 @@
 package report
 
 import (
-	"bytes"
 	_ "embed"
 	"html/template"
 	"strings"
@@ -14,7 +13,7 @@ import (
 // The most that a report takes, in bytes. GitHub takes 65,536 characters as a comment, and more as the summary of a step.
 const (
 	MarkdownMax = 60_000
-	PageMax     = 10 << 20
+	PageMax     = 10_000_000
 )
 
 // Bounds on parts of a report, in bytes of HTML.
@@ -56,11 +55,10 @@ func (r *Run) Markdown() string {
 
 // Page is the run as one file that needs no other.
 func (r *Run) Page() []byte {
-	var b bytes.Buffer
-	frame := part("page", map[string]any{"Verdict": r.Verdict(), "OK": r.OK, "Body": ""})
+	frame := part("page", map[string]any{"Verdict": r.Verdict(), "OK": r.OK})
 	body := r.body(size{all: PageMax - len(frame), lines: 400, detail: 32 << 10, names: 2000})
-	b.WriteString(part("page", map[string]any{"Verdict": r.Verdict(), "OK": r.OK, "Body": template.HTML(body)})) //nolint:gosec // the template of each part has escaped it
-	return b.Bytes()
+	top, end, _ := strings.Cut(frame, "\n</body>")
+	return []byte(top + body + "\n</body>" + end)
 }
 
 // shown is a fault as the templates have it.
