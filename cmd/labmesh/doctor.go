@@ -58,9 +58,9 @@ func (f findings) worst() (warn, bad int) {
 }
 
 func newDoctorCommand(a *app) *cobra.Command {
-	again := false
+	var again, report bool
 	cmd := &cobra.Command{
-		Use:   "doctor",
+		Use:   "doctor [--report [FILE]]",
 		Short: "What is wrong, and what helps: this machine, its node, and the mesh",
 		Long: `Looks at this machine (data dir, disk, cgroups, sandboxes, accelerators and why they
 are not usable), at its node, and at the mesh (leader, other nodes, clocks, versions), and
@@ -69,24 +69,40 @@ says of each ok, warn or bad, with what to do. Without a node it looks at the ma
 A node notices by itself, within a minute, what is installed on its machine or removed.
 With --look-again it looks at once, and what waits for that begins.
 
+With --report it also writes a text file to attach to a bug report, without secrets:
+FILE, by default labmesh-report-TIME.txt; - is stdout. That works without a node too.
+
 It exits with 1 when something is bad. Warnings are for you to weigh.`,
-		Example: "  labmesh doctor\n  pip install pytest && labmesh doctor --look-again\n  labmesh doctor --json | jq -r '.[] | select(.grade != \"ok\") | .do'",
-		Args:    args(cobra.NoArgs, "it takes no arguments"),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			found, err := examine(cmd.Context(), a, again)
+		Example: "  labmesh doctor\n  pip install pytest && labmesh doctor --look-again\n  labmesh doctor --report\n  labmesh doctor --json | jq -r '.[] | select(.grade != \"ok\") | .do'",
+		Args: func(cmd *cobra.Command, words []string) error {
+			if report {
+				return args(cobra.MaximumNArgs(1), "--report takes one file")(cmd, words)
+			}
+			return args(cobra.NoArgs, "it takes no arguments")(cmd, words)
+		},
+		RunE: func(cmd *cobra.Command, words []string) error {
+			file := a.now().Format("labmesh-report-20060102-150405.txt")
+			if len(words) > 0 {
+				file = words[0]
+			}
+			seen, err := examine(cmd.Context(), a, again)
+			if err == nil && file != "-" {
+				err = printFindings(a, seen.found)
+			}
+			if err == nil && report {
+				err = seen.save(cmd.Context(), a, file)
+			}
 			if err != nil {
 				return err
 			}
-			if err := printFindings(a, found); err != nil {
-				return err
-			}
-			if _, bad := found.worst(); bad > 0 {
+			if _, bad := seen.found.worst(); bad > 0 {
 				return exitError{exitFailed, ""}
 			}
 			return nil
 		},
 	}
 	cmd.Flags().BoolVar(&again, "look-again", false, "first have the node look again at what its machine offers")
+	cmd.Flags().BoolVar(&report, "report", false, "write a file without secrets, to attach to a bug report")
 	return cmd
 }
 
@@ -94,7 +110,7 @@ It exits with 1 when something is bad. Warnings are for you to weigh.`,
 const doctorPatience = 3 * time.Second
 
 // examine looks at the machine, and at the mesh if a node answers.
-func examine(ctx context.Context, a *app, again bool) (findings, error) {
+func examine(ctx context.Context, a *app, again bool) (*bugReport, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, fmt.Errorf("find this program: %w", err)
@@ -114,13 +130,22 @@ func examine(ctx context.Context, a *app, again bool) (findings, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	dir := a.dataDir
-	if dir == "" {
-		dir = client.DefaultDataDir(a.getenv)
-	}
+	dir := examinedDir(a)
 	machine{dir: dir, self: self, worker: mesh.local(dir), environ: os.Environ()}.examine(ctx, &f)
 	mesh.examine(&f)
-	return f, ctx.Err()
+	return &bugReport{found: f, mesh: mesh, dir: dir, environ: os.Environ()}, ctx.Err()
+}
+
+// examinedDir is the data dir of the user, or else that of the machine's service if the user may read it.
+func examinedDir(a *app) string {
+	if a.dataDir != "" {
+		return a.dataDir
+	}
+	own := client.DefaultDataDir(a.getenv)
+	if _, err := os.ReadDir(client.MachineDataDir); err == nil && existing(own) != own {
+		return client.MachineDataDir
+	}
+	return own
 }
 
 func printFindings(a *app, found findings) error {
