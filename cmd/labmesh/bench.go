@@ -74,6 +74,7 @@ Exit code: 0 measured; 1 a task did not complete, nothing could be measured, or 
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, words []string) error {
+			a.escapeCommands()
 			ctx, stop := untilGone(cmd.Context())
 			defer stop()
 			cmd.SetContext(ctx)

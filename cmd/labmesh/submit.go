@@ -59,6 +59,9 @@ when --timeout passes first; the tasks then go on.`,
 			if told != (summaryFlags{}) && !wait {
 				return usagef("--summary and --html: they sum up how tasks ended, so they need --wait")
 			}
+			if wait && !dry {
+				a.escapeCommands()
+			}
 			tasks, err := readTasks(a, file, table)
 			if err == nil && slices.ContainsFunc(tasks, func(t taskfile.Task) bool { return t.Matrix != nil }) {
 				if told != (summaryFlags{}) {

@@ -12,13 +12,6 @@ import (
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
 
-// What GitHub Actions tells the steps of a job.
-const (
-	onGitHub    = "GITHUB_ACTIONS"
-	stepSummary = "GITHUB_STEP_SUMMARY" // the file that it shows beside the job
-	workspace   = "GITHUB_WORKSPACE"    // the directory with the repository
-)
-
 // summaryFlags say where a run is summed up for people who were not there.
 type summaryFlags struct{ markdown, page string }
 
@@ -29,7 +22,7 @@ func (f *summaryFlags) bind(flags *pflag.FlagSet) {
 
 // wanted reports whether a summary goes anywhere.
 func (f *summaryFlags) wanted(a *app) bool {
-	return f.markdown != "" || f.page != "" || a.getenv(stepSummary) != "" || a.getenv(onGitHub) == "true"
+	return f.markdown != "" || f.page != "" || a.getenv(stepSummary) != "" || a.getenv(onGitHub) == "true" || a.getenv(onBuildkite) == "true"
 }
 
 // write puts a summary wherever it is wanted. What cannot be written is said, and changes nothing else. root is the directory that
@@ -47,6 +40,11 @@ func (f *summaryFlags) write(a *app, run *report.Run, root string) {
 			rest = "They are in the summary of this job, or in the output of this step."
 		}
 	}
+	if f.markdown == "" && a.getenv(onBuildkite) == "true" {
+		if err := annotateBuild(a, run); err != nil {
+			a.note("labmesh: no annotation: %v", err)
+		}
+	}
 	if f.page != "" {
 		if err := writeWith(f.page, os.O_TRUNC, string(run.Page())); err != nil {
 			a.note("labmesh: no page: %v", err)
@@ -54,7 +52,7 @@ func (f *summaryFlags) write(a *app, run *report.Run, root string) {
 	}
 	if a.getenv(onGitHub) == "true" {
 		for _, line := range run.Annotations(inRepository(a.getenv(workspace), root), rest) {
-			a.note("%s", line)
+			a.workflowCommand(line)
 		}
 	}
 }
@@ -83,14 +81,17 @@ func inRepository(repository, dir string) string {
 	return filepath.ToSlash(at)
 }
 
-// summarize sums up a suite, with what the ledger knows of its tests.
-func (r *testRun) summarize(ctx context.Context, rep *suiterun.Report) {
+// summarize sums up a suite, with what the ledger knows of its tests. verdict is how the command ends.
+func (r *testRun) summarize(ctx context.Context, rep *suiterun.Report, verdict error) {
 	if !r.f.told.wanted(r.a) {
 		return
 	}
 	run := report.Run{
-		Name: rep.Name, Numbers: suiteNumbers(rep), OK: rep.OK(), Counts: rep.Counts, Results: rep.Results, Errors: rep.Errors, Interrupted: rep.Interrupted,
+		Name: rep.Name, Numbers: suiteNumbers(rep), OK: verdict == nil, Counts: rep.Counts, Results: rep.Results, Errors: rep.Errors, Interrupted: rep.Interrupted,
 		More: fmt.Sprintf(`labmesh sql "FROM test_results WHERE suite = '%s' AND verdict NOT IN ('passed', 'skipped')"`, rep.ID),
+	}
+	if verdict != nil && !rep.Interrupted {
+		run.Text = verdict.Error()
 	}
 	if !rep.Interrupted { // who interrupts does not wait
 		var err error

@@ -29,6 +29,7 @@ const (
 // testFlags are the flags of `labmesh test`.
 type testFlags struct {
 	taskFlags
+	jobFlags
 	framework, command, keyword string
 	retryFailed                 int
 	failFast, collectOnly       bool
@@ -38,8 +39,6 @@ type testFlags struct {
 	together                    string
 	artifactsDir                string
 	shown                       shownFlag
-	detach                      bool
-	key, follow                 string
 	choice                      choiceFlags
 	told                        summaryFlags
 }
@@ -86,6 +85,10 @@ or could not be collected; 2 no tests, or bad usage; 3 no node; 130 interrupted.
 			return args(cobra.MinimumNArgs(1), "it takes test files, e.g. labmesh test tests/test_model.py")(cmd, words)
 		},
 		RunE: func(cmd *cobra.Command, words []string) error {
+			if err := f.checkJob(); err != nil {
+				return err
+			}
+			a.escapeCommands()
 			ctx, stop := untilGone(cmd.Context())
 			defer stop()
 			cmd.SetContext(ctx)
@@ -120,9 +123,7 @@ or could not be collected; 2 no tests, or bad usage; 3 no node; 130 interrupted.
 	flags.StringVar(&f.artifactsDir, "artifacts-dir", "", "put them into this `DIRECTORY` (default where the tests wrote them, in the directory that went to the workers)")
 	flags.VarP(&f.shown, "show", "r", "list at the end, with their reasons, `WHAT` is not listed else: skipped, xfailed, xpassed, passed, warnings, or pytest's letters for them, as in -rsx")
 	flags.IntVar(&f.durations, "durations", 0, "show the `N` slowest tests")
-	flags.BoolVar(&f.detach, "detach", false, "have the mesh run the suite, print its id and do not wait")
-	flags.StringVar(&f.key, "key", "", "have the mesh run the suite, and whoever comes with the same `KEY` again follows it: for build servers, e.g. the id of the job")
-	flags.StringVar(&f.follow, "follow", "", "follow the `SUITE` that the mesh runs, and report its end")
+	f.bindJob(flags)
 	return cmd
 }
 
@@ -134,8 +135,8 @@ func testPaths(ctx context.Context, a *app, f *testFlags, paths, rest []string) 
 	if err := writable(f.junit); err != nil {
 		return err
 	}
-	if f.collectOnly && (f.detach || f.key != "") {
-		return usagef("--collect-only lists tests here: leave out --detach and --key")
+	if f.collectOnly && f.outlives() {
+		return usagef("--collect-only lists tests here: leave out --detach, --key, --resume and --on-signal")
 	}
 	if f.artifactsDir != "" && len(f.artifacts) == 0 {
 		return usagef("--artifacts-dir %s: say with --artifact which files are to come back, e.g. --artifact '*.png'", f.artifactsDir)
@@ -167,6 +168,9 @@ func testPaths(ctx context.Context, a *app, f *testFlags, paths, rest []string) 
 
 // testPrograms runs each path as a task of its own.
 func testPrograms(ctx context.Context, a *app, f *testFlags, paths, rest []string) error {
+	if f.resume != "" || f.onSignal == signalDetaches {
+		return usagef("--resume and --on-signal detach are for suites, and %s is run as a program: name its --framework or a --command", paths[0])
+	}
 	f.retries = max(f.retries, f.retryFailed)
 	specs, err := f.tests(paths, rest, a.lookup)
 	if err != nil {

@@ -27,10 +27,10 @@ func TestExamplesForBuildServersRun(t *testing.T) {
 				walk(child)
 			}
 			for line := range strings.Lines(n.Value) {
-				words := must.Get(splitWords(strings.TrimSpace(line)))(t)
-				if len(words) == 0 || words[0] != "labmesh" {
+				if line = strings.TrimPrefix(line, "exec "); !strings.HasPrefix(line, "labmesh ") {
 					continue
 				}
+				words := must.Get(splitWords(strings.TrimSpace(line)))(t)
 				calls++
 				cmd, rest, err := newRootCommand(newApp(nil, nil, nil, func(string) (string, bool) { return "", false })).Find(words[1:])
 				if err == nil {
@@ -39,14 +39,14 @@ func TestExamplesForBuildServersRun(t *testing.T) {
 				if err == nil {
 					err = cmd.Args(cmd, cmd.Flags().Args())
 				}
-				if err != nil || cmd.Name() != "test" {
+				if err != nil {
 					t.Errorf("%s: %s: %v", file, line, err)
 				}
 			}
 		}
 		walk(&doc)
-		if calls != 1 {
-			t.Errorf("%s calls labmesh %d times", file, calls)
+		if calls == 0 {
+			t.Errorf("%s does not call labmesh", file)
 		}
 	}
 }

@@ -21,28 +21,28 @@ import (
 // submitted with the same key before is followed in its place. taken is false where no node of the mesh can run it.
 func (r *testRun) handOver(ctx context.Context, cfg *suiterun.Config) (taken bool, err error) {
 	a, f := r.a, r.f
-	config, err := json.Marshal(suiterun.JobOf(cfg))
+	job := suiterun.JobOf(cfg)
+	config, err := json.Marshal(job)
 	if err != nil {
 		return false, fmt.Errorf("encode the suite: %w", err)
 	}
 	spec := labmesh.Spec{
 		Kind: labmesh.Suite, Name: suiterun.TaskName(cfg.Name), Priority: cfg.Task.Priority, Config: config, Bundle: cfg.Task.Bundle, Labels: cfg.Task.Labels, IdempotencyKey: f.key,
-	}
-	if f.key == "" {
-		spec.TaskID = labmesh.TaskID(api.SuiteTaskPrefix + cfg.ID)
+		TaskID: labmesh.TaskID(api.SuiteTaskPrefix + cfg.ID),
 	}
 	var reply api.SubmitReply
-	err = unhurried(ctx, func(ctx context.Context) (err error) {
-		reply, err = r.c.Submit(ctx, spec)
-		return err
-	})
-	if refused := (*labmesh.Error)(nil); errors.As(err, &refused) && !f.detach && f.key == "" && (refused.Field == "type" || refused.Reason == labmesh.TooLarge) {
+	if f.resume != "" {
+		reply, err = r.resume(ctx, spec, job)
+	} else {
+		reply, err = r.submit(ctx, spec)
+	}
+	if refused := (*labmesh.Error)(nil); errors.As(err, &refused) && !f.outlives() && (refused.Field == "type" || refused.Reason == labmesh.TooLarge) {
 		return false, nil
 	}
 	if err != nil {
 		return true, err
 	}
-	if !reply.Created {
+	if !reply.Created && f.resume == "" {
 		a.note("labmesh: a suite with this key is there already: %s", reply.ID)
 	}
 	if f.detach {
@@ -53,10 +53,10 @@ func (r *testRun) handOver(ctx context.Context, cfg *suiterun.Config) (taken boo
 		_, err := fmt.Fprintln(a.out, reply.ID)
 		return true, err
 	}
-	return true, r.follow(ctx, reply.ID, true)
+	return true, r.follow(ctx, reply.ID, f.onSignal != signalDetaches)
 }
 
-// takeUpSuite follows a suite that the mesh runs, from any machine and as often as wanted. Ctrl-C ends the following alone.
+// takeUpSuite follows a suite that the mesh runs, from any machine and as often as wanted.
 func takeUpSuite(ctx context.Context, a *app, f *testFlags, id string) error {
 	c, err := a.patientClient(testPatience)
 	if err != nil {
@@ -79,7 +79,7 @@ func takeUpSuite(ctx context.Context, a *app, f *testFlags, id string) error {
 		return usagef("--follow %s: that is a %s task; `labmesh logs -f %s` follows it", id, t.Kind, id)
 	}
 	run := testRun{a: a, c: c, f: f, p: testPlan{Suite: detect.Suite{Root: here}}}
-	return run.follow(ctx, labmesh.TaskID(id), false)
+	return run.follow(ctx, labmesh.TaskID(id), f.onSignal == signalCancels)
 }
 
 // follow shows what a suite says until it has ended, and then all that `labmesh test` shows of one.

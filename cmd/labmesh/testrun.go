@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -68,6 +69,8 @@ func (r *testRun) conclude(ctx context.Context, rep *suiterun.Report, err error)
 			return werr
 		}
 	}
+	verdict := suiteVerdict(rep, p, err)
+	defer r.summarize(ctx, rep, cmp.Or(verdict, lacking, uncovered, missing)) // also of no tests: an older summary must not stand
 	if rep.Counts.Total > 0 || len(rep.Errors) > 0 {
 		var warnings []string
 		if slices.Contains(f.shown, shownWarnings) && !rep.Interrupted {
@@ -77,9 +80,7 @@ func (r *testRun) conclude(ctx context.Context, rep *suiterun.Report, err error)
 			}
 		}
 		writeCoverage(a, coverage)
-		perr := r.report(rep, files, covered, warnings)
-		r.summarize(ctx, rep)
-		if perr != nil {
+		if perr := r.report(rep, files, covered, warnings); perr != nil {
 			return perr
 		}
 		noteStrangers(a, r.listed, rep, p)
@@ -87,7 +88,7 @@ func (r *testRun) conclude(ctx context.Context, rep *suiterun.Report, err error)
 			f.ship.noteMissing(a, failureTexts(rep)...)
 		}
 	}
-	if verdict := suiteVerdict(rep, p, err); verdict != nil || missing == nil && uncovered == nil && lacking == nil {
+	if verdict != nil || missing == nil && uncovered == nil && lacking == nil {
 		return verdict
 	}
 	if low := (exitError{}); errors.As(lacking, &low) {

@@ -1,0 +1,91 @@
+package main
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+
+	"github.com/spf13/pflag"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/api"
+	suiterun "github.com/labmesh/labmesh/suite/run"
+)
+
+// What a signal does to the suite that is followed.
+const (
+	signalCancels  = "cancel"
+	signalDetaches = "detach"
+)
+
+// resumesMax bounds how often the tests of one --resume run again.
+const resumesMax = 1000
+
+// jobFlags say how a suite outlives the command that started it.
+type jobFlags struct {
+	detach                        bool
+	key, resume, follow, onSignal string
+}
+
+func (f *jobFlags) bindJob(flags *pflag.FlagSet) {
+	flags.BoolVar(&f.detach, "detach", false, "have the mesh run the suite, print its id and do not wait")
+	flags.StringVar(&f.key, "key", "", "have the mesh run the suite once: whoever comes with the same `KEY` again follows it, however it ended")
+	flags.StringVar(&f.resume, "resume", "", "take up the same tests of this `RUN` of a build server if they still run or have passed, else run them again")
+	flags.StringVar(&f.follow, "follow", "", "follow the `SUITE` that the mesh runs, and report its end")
+	flags.StringVar(&f.onSignal, "on-signal", "", "`ACTION` at SIGTERM and SIGINT: cancel the suite, or detach and let it go on (default cancel; with --follow detach)")
+}
+
+func (f *jobFlags) checkJob() error {
+	switch {
+	case f.onSignal != "" && f.onSignal != signalCancels && f.onSignal != signalDetaches:
+		return usagef("--on-signal %s: it is cancel or detach", f.onSignal)
+	case f.resume != "" && (f.key != "" || f.follow != ""):
+		return usagef("--resume finds the suite itself: leave out --key and --follow")
+	}
+	return nil
+}
+
+// outlives reports whether the flags need a suite that goes on without this process.
+func (f *jobFlags) outlives() bool {
+	return f.detach || f.key != "" || f.resume != "" || f.onSignal == signalDetaches
+}
+
+// submit submits a suite, and waits a little for the answer after a signal, to know what to cancel.
+func (r *testRun) submit(ctx context.Context, spec labmesh.Spec) (reply api.SubmitReply, err error) {
+	err = unhurried(ctx, func(ctx context.Context) (err error) {
+		reply, err = r.c.Submit(ctx, spec)
+		return err
+	})
+	return reply, err
+}
+
+// resume finds the suite of an earlier try of this job, unless it failed or was cancelled; else it submits spec.
+//
+// The tries have numbered idempotency keys, so two jobs that come at once get one suite. The keys depend on the files and the
+// settings, so that no job of a matrix reports the results of another.
+func (r *testRun) resume(ctx context.Context, spec labmesh.Spec, job suiterun.Job) (api.SubmitReply, error) {
+	job.Suite, job.Recent = "", nil // they differ with each checkout
+	same, err := json.Marshal([]any{r.f.resume, spec.Name, job})
+	if err != nil {
+		return api.SubmitReply{}, fmt.Errorf("encode the suite: %w", err)
+	}
+	for try := range resumesMax {
+		spec.IdempotencyKey = fmt.Sprintf("resume-%x-%d", sha256.Sum256(same), try)
+		reply, err := r.submit(ctx, spec)
+		if err != nil || reply.Created {
+			return reply, err
+		}
+		switch t, err := r.c.Task(ctx, reply.ID); {
+		case err != nil:
+			return reply, err
+		case t.Status == labmesh.Completed:
+			r.a.note("labmesh: these tests have passed in this run, as %s: they do not run again", reply.ID)
+			return reply, nil
+		case !t.Status.Final() && (t.Status != labmesh.Cancelling || t.Recall != nil): // one that is recalled goes on elsewhere
+			r.a.note("labmesh: taking up %s, which an earlier try of this job started", reply.ID)
+			return reply, nil
+		}
+	}
+	return api.SubmitReply{}, usagef("--resume %s: its tests have run %d times: pass an id that is new for each run of the build server", r.f.resume, resumesMax)
+}
