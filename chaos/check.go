@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strconv"
@@ -10,7 +11,6 @@ import (
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/api"
-	"github.com/labmesh/labmesh/client"
 	"github.com/labmesh/labmesh/lab"
 )
 
@@ -21,68 +21,44 @@ const (
 	goneWait  = 15 * time.Second // until no process of an attempt is left
 )
 
-// tallySQL has a row for each task: its status, and how many of its attempts have the result that counts.
-const tallySQL = `SELECT t.task_id, t.status,
-  (SELECT count(*) FROM task_execution_history h WHERE h.task_id = t.task_id AND h.status NOT IN ('lost', 'superseded') AND (h.attempt = t.attempts OR h.status = 'completed')) AS accepted
-FROM distributed_tasks t`
-
-// Verdict is the result of a test: the faults in the ledgers of the nodes and in the diary.
-type Verdict struct {
-	Submitted int
-	Lost      int // tasks that were acknowledged and have not ended, on some node
-	Double    int // tasks with two rows or two results, on some node
-	Unrun     int // tasks that are completed although no run in the diary has reached its end
-	Runs      int
-	Overlaps  []Overlap // of runs of one task
-}
-
-func (v Verdict) String() string {
-	s := fmt.Sprintf("%d acknowledged, %d lost, %d double, %d completed without having run; %d runs, %d of them beside another of their task", v.Submitted, v.Lost, v.Double, v.Unrun, v.Runs, len(v.Overlaps))
-	if len(v.Overlaps) > 0 {
-		o := v.Overlaps[0]
-		s += fmt.Sprintf("; the longest for %s: %s: %s, and %s", o.For.Round(time.Millisecond), o.First.Task, o.First, o.Second)
-	}
-	return s
-}
-
-// Err is an error if a task was lost, has two results or did not run. Overlaps are for the caller to judge: the attempt
-// of a worker without a connection may go on until its lease ends.
-func (v Verdict) Err() error {
-	if v.Lost+v.Double+v.Unrun > 0 {
-		return errors.New(v.String())
-	}
-	return nil
-}
-
-// Verify waits until all acknowledged tasks have ended. Then it checks on every running node that no task is lost or has
-// two results, that all nodes have the same rows, that completed tasks have run, and that no process of them is left.
+// Verify waits until all tasks have ended. Then it checks on every running node that no task is lost or has two results,
+// that the results are right, that all nodes have the same rows, and that no process of a task is left. The error is
+// [Verdict.Err].
 func Verify(ctx context.Context, m *lab.Mesh, w *Work, acknowledged []labmesh.TaskID) (Verdict, error) {
+	healed := bounded(ctx, healWait, "form again", m.Formed)
+	if healed == nil {
+		healed = bounded(ctx, drainWait, "end all tasks", func(ctx context.Context) error { return drained(ctx, m) })
+	}
+	same := m.Identical(ctx)
 	v := Verdict{Submitted: len(acknowledged)}
-	if err := bounded(ctx, healWait, "form again", m.Formed); err != nil {
-		return v, err
+	if e, err := gather(ctx, m, w, acknowledged); err != nil {
+		v.add("the ledgers and the diary can be read", err)
+	} else {
+		v = e.judge()
 	}
-	nodes := m.Running()
-	err := bounded(ctx, drainWait, "end all tasks", func(ctx context.Context) error {
-		return nodes[0].Client().Wait(ctx, acknowledged, func(client.Verdict) {})
+	v.add("all nodes have the same results", same)
+	v.add("the mesh has a leader and finished its work", healed)
+	v.add("no process of a task is left", bounded(ctx, goneWait, "leave no process behind", func(ctx context.Context) error { return census(ctx, m) }))
+	return v, v.Err()
+}
+
+// drained waits until no running node knows of an unfinished task.
+func drained(ctx context.Context, m *lab.Mesh) error {
+	return lab.Until(ctx, func() bool {
+		for _, n := range m.Running() {
+			if st, err := n.Client().Status(ctx); err != nil || unfinished(st) > 0 {
+				return false
+			}
+		}
+		return true
 	})
-	if err != nil {
-		return v, err
+}
+
+func unfinished(st api.Status) (tasks int) {
+	for _, phase := range []labmesh.Phase{labmesh.Pending, labmesh.Assigned, labmesh.Running, labmesh.Cancelling} {
+		tasks += st.Tasks[string(phase)]
 	}
-	if err := m.Settle(ctx); err != nil {
-		return v, err
-	}
-	runs, err := w.Runs()
-	if err != nil {
-		return v, err
-	}
-	v.Runs, v.Overlaps = len(runs), Overlaps(runs)
-	if err := v.tally(ctx, nodes, acknowledged, runs); err != nil {
-		return v, err
-	}
-	if err := m.Identical(ctx); err != nil {
-		return v, err
-	}
-	return v, errors.Join(v.Err(), bounded(ctx, goneWait, "leave no process behind", func(ctx context.Context) error { return census(ctx, m) }))
+	return tasks
 }
 
 func bounded(ctx context.Context, d time.Duration, what string, do func(context.Context) error) error {
@@ -104,37 +80,51 @@ func census(ctx context.Context, m *lab.Mesh) error {
 	return nil
 }
 
-// tally counts the tasks with a fault on any node.
-func (v *Verdict) tally(ctx context.Context, nodes []*lab.Node, acknowledged []labmesh.TaskID, runs []Run) error {
-	ended := map[labmesh.TaskID]bool{}
-	for _, r := range runs {
-		ended[r.Task] = ended[r.Task] || r.Ended
+// gather reads the diary, and the ledger of every running node.
+func gather(ctx context.Context, m *lab.Mesh, w *Work, acknowledged []labmesh.TaskID) (e evidence, err error) {
+	if len(m.Running()) == 0 {
+		return e, errors.New("no node is running")
 	}
-	lost, double, unrun := map[labmesh.TaskID]bool{}, map[labmesh.TaskID]bool{}, map[labmesh.TaskID]bool{}
-	for _, n := range nodes {
-		reply, err := n.Client().Query(ctx, api.QueryRequest{SQL: tallySQL, MaxRows: api.QueryRowsMax})
+	e = evidence{acknowledged: acknowledged, ledgers: map[string][]record{}}
+	for _, n := range m.Running() {
+		if e.ledgers[n.Name], err = records(ctx, n, len(acknowledged)/pageRows+1); err != nil {
+			return e, fmt.Errorf("read the ledger of %s: %w", n.Name, err)
+		}
+	}
+	e.runs, err = w.Runs()
+	return e, err
+}
+
+// pageRows is about how many tasks one query reads.
+const pageRows = 10_000
+
+// recordSQL reads one page of tasks, each as the JSON of a [record].
+const recordSQL = `SELECT json_object('ID', task_id, 'Name', name, 'Key', idempotency_key, 'Kind', type, 'Status', status,
+  'Attempt', attempts, 'Worker', worker_id, 'Error', error, 'Exit', result->'exit_code', 'Stdout', result->>'stdout',
+  'Accepted', (SELECT count(*) FROM task_execution_history h WHERE h.task_id = t.task_id
+    AND h.status NOT IN ('lost', 'superseded') AND (h.attempt = t.attempts OR h.status = 'completed')),
+  'Batches', (SELECT list(batch ORDER BY batch) FROM benchmark_results b WHERE b.task_id = t.task_id
+    AND b.attempt = t.attempts AND b.status = 'ok' AND b.finite AND b.p50_ms > 0))::VARCHAR
+FROM distributed_tasks t WHERE hash(task_id) %% %d = %d`
+
+func records(ctx context.Context, n *lab.Node, pages int) (all []record, err error) {
+	for page := range pages {
+		reply, err := n.Client().Query(ctx, api.QueryRequest{SQL: fmt.Sprintf(recordSQL, pages, page), MaxRows: api.QueryRowsMax})
 		if err != nil {
-			return fmt.Errorf("tally on %s: %w", n.Name, err)
+			return nil, err
 		}
-		final := make(map[labmesh.TaskID]bool, len(reply.Rows))
+		if reply.Truncated {
+			return nil, fmt.Errorf("the answer was cut off after %d tasks", len(reply.Rows))
+		}
 		for _, row := range reply.Rows {
-			id, phase := labmesh.TaskID(fmt.Sprint(row[0])), labmesh.Phase(fmt.Sprint(row[1]))
-			if _, twice := final[id]; twice || fmt.Sprint(row[2]) > "1" {
-				double[id] = true
+			var r record
+			if err := json.Unmarshal(fmt.Append(nil, row[0]), &r); err != nil {
+				return nil, err
 			}
-			final[id] = phase.Final()
-			if phase == labmesh.Completed && !ended[id] {
-				unrun[id] = true
-			}
-		}
-		for _, id := range acknowledged {
-			if !final[id] {
-				lost[id] = true
-			}
+			all = append(all, r)
 		}
 	}
-	v.Lost, v.Double, v.Unrun = len(lost), len(double), len(unrun)
-	return nil
+	return all, nil
 }
 
 // Footprint is what an idle node uses of its machine.

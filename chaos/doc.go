@@ -9,6 +9,8 @@
 //
 // A plan is made from a seed: the same seed gives the same faults at the same times, so a failure can be repeated.
 //
+// A [Drill] is all of this in one call, without root: `labmesh lab` runs it.
+//
 // Networks and disks need Linux and root. Nothing of them stays behind: the network namespaces belong to processes that
 // the kernel kills when the test program ends.
 package chaos

@@ -10,12 +10,16 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/api"
 	"github.com/labmesh/labmesh/client"
 	"github.com/labmesh/labmesh/lab"
 )
 
-// tryWait is how long a client waits for the answer of one node.
-const tryWait = 3 * time.Second
+// How long a client waits for the answer of one node.
+const (
+	tryWait    = 3 * time.Second
+	statusWait = time.Second
+)
 
 // Ack is a task that the mesh has acknowledged.
 type Ack struct {
@@ -101,6 +105,22 @@ func (l *Load) submit(ctx context.Context, spec labmesh.Spec, node int) int {
 			return node
 		}
 	}
+}
+
+// Status is the status of the first node that answers in time.
+func (l *Load) Status(ctx context.Context) (st api.Status, err error) {
+	l.mu.Lock()
+	nodes := l.nodes
+	l.mu.Unlock()
+	for _, c := range nodes {
+		one, cancel := context.WithTimeout(ctx, statusWait)
+		st, err = c.Status(one)
+		cancel()
+		if err == nil {
+			break
+		}
+	}
+	return st, err
 }
 
 // Acks are the tasks that have been acknowledged.

@@ -21,6 +21,11 @@ import (
 // meshPort is the port of every node: each has its own address.
 const meshPort = 4080
 
+const (
+	lossPercent = 20  // of packets, with Lossy
+	narrowKbits = 256 // per second, with Narrow
+)
+
 // The prefixes of addresses: of hosts, of hosts that have only IPv6, and of hosts behind a router.
 const (
 	subnet  = "10.77.0."

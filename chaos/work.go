@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/labmesh/labmesh"
@@ -33,7 +34,10 @@ const (
 )
 
 // Work makes tasks whose programs write a diary, and reads it. The diary shows what has run, independently of labmesh.
-type Work struct{ path string }
+type Work struct {
+	path string
+	made atomic.Int64 // tasks of [Work.Mixed]
+}
 
 // NewWork puts the diary into a directory.
 func NewWork(dir string) (*Work, error) {
@@ -41,7 +45,7 @@ func NewWork(dir string) (*Work, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make a diary: %w", err)
 	}
-	return &Work{abs}, nil
+	return &Work{path: abs}, nil
 }
 
 // Task is a task that takes d, rounded down to a multiple of 200 ms.
@@ -60,11 +64,19 @@ func (w *Work) BusyTask(d time.Duration) labmesh.Spec {
 }
 
 func (w *Work) task(name, does string) labmesh.Spec {
-	config, err := json.Marshal(map[string]any{"name": fmt.Sprintf(script, w.path, does), "shell": true})
+	return newSpec(labmesh.Custom, name, map[string]any{"name": w.script(does), "shell": true})
+}
+
+func (w *Work) script(does string) string {
+	return fmt.Sprintf(script, strings.ReplaceAll(w.path, "'", `'\''`), does)
+}
+
+func newSpec(kind labmesh.Kind, name string, config map[string]any) labmesh.Spec {
+	data, err := json.Marshal(config)
 	if err != nil {
-		panic(err) // cannot happen: strings and booleans always encode
+		panic(err) // cannot happen: strings, numbers and booleans always encode
 	}
-	return labmesh.Spec{Kind: labmesh.Custom, Priority: api.PriorityDefault, Config: config, Name: name}
+	return labmesh.Spec{Kind: kind, Priority: api.PriorityDefault, Config: data, Name: name}
 }
 
 // Run is one run of a program, by the diary.

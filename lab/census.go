@@ -31,20 +31,30 @@ type Process struct {
 // by now: they are known by the attempt's token and by temporary files in the
 // mesh's directory. It needs /proc, and finds none without.
 func (m *Mesh) Attempts() ([]Process, error) {
+	dirs := temps(m.cfg.Dir)
+	return processes(func(env map[string]string) bool { return isAttempt(env, dirs) })
+}
+
+// isAttempt reports whether an environment belongs to an attempt with its temporary files in one of temps.
+func isAttempt(env map[string]string, temps []string) bool {
+	return env[tokenVar] != "" && slices.Contains(temps, filepath.Dir(env["TMPDIR"]))
+}
+
+// processes lists the processes whose environment matches.
+func processes(matches func(env map[string]string) bool) ([]Process, error) {
 	dirs, err := filepath.Glob("/proc/[0-9]*")
 	if err != nil {
-		return nil, fmt.Errorf("look for attempts: %w", err)
+		return nil, fmt.Errorf("list processes: %w", err)
 	}
-	temps := m.temps()
 	var found []Process
 	for _, dir := range dirs {
 		env, err := os.ReadFile(filepath.Join(dir, "environ"))
-		if err != nil || !bytes.Contains(env, []byte(tokenVar+"=")) {
-			continue // another user's, gone by now, or none of an attempt
+		if err != nil {
+			continue // another user's, or gone by now
 		}
 		vars := variables(env)
-		if !slices.Contains(temps, filepath.Dir(vars["TMPDIR"])) {
-			continue // another mesh's
+		if !matches(vars) {
+			continue
 		}
 		pid, err := strconv.Atoi(filepath.Base(dir))
 		if err != nil {
@@ -57,15 +67,26 @@ func (m *Mesh) Attempts() ([]Process, error) {
 }
 
 // temps are the directories where the attempts of nodes have theirs for temporary files, as their data dirs name them.
-func (m *Mesh) temps() (dirs []string) {
-	links, _ := filepath.Glob(filepath.Join(m.cfg.Dir, "*", "t")) // the pattern is good
-	for _, at := range links {
+func temps(mesh string) (dirs []string) {
+	for _, data := range subdirs(mesh) {
+		at := filepath.Join(data, "t")
 		if to, err := os.Readlink(at); err == nil {
 			at = to
 		}
 		dirs = append(dirs, at)
 	}
 	return dirs
+}
+
+// subdirs lists the paths of the directories in dir.
+func subdirs(dir string) (paths []string) {
+	entries, _ := os.ReadDir(dir) // a directory that is gone has none
+	for _, e := range entries {
+		if e.IsDir() {
+			paths = append(paths, filepath.Join(dir, e.Name()))
+		}
+	}
+	return paths
 }
 
 // Keeper is the process that keeps the node's programs running while the node is

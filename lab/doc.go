@@ -1,7 +1,7 @@
 // Package lab runs whole meshes of real labmesh processes on this machine, over
 // loopback, and does to them what happens to machines: it kills them with -9,
 // stops, pauses and restarts them, and damages their files. Tests, benchmarks
-// and the demo are built on it.
+// and `labmesh lab` are built on it.
 //
 //	dir := t.TempDir()
 //	bin, err := lab.Build(ctx, dir)
@@ -13,7 +13,7 @@
 // Nothing outlives its mesh: [Mesh.Close] ends every node and every process of
 // every attempt, and where the program that made the mesh dies without a Close,
 // the system ends the nodes, which end their attempts. Only processes that the
-// mesh started are ever signalled.
+// mesh started are ever signalled. A mesh in a [Scratch] leaves no files either.
 //
 // The lab knows a node as a user does: by its command line, its HTTP API and
 // its data dir. It shares no code with it but the shapes of the API.

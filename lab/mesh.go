@@ -18,7 +18,7 @@ import (
 
 // Bounds on what a mesh may take.
 const (
-	formWait  = 60 * time.Second // until all who shall vote do
+	formWait  = 60 * time.Second // from the start of the last node until all who shall vote do
 	lookEvery = 10 * time.Millisecond
 
 	logBytesShown = 4000 // of each node, when a mesh does not form
@@ -31,6 +31,8 @@ type Config struct {
 	Nodes int      // how many
 	Slots int      // of each node; 0 leaves it to labmesh
 	Args  []string // further flags of `labmesh up`, for every node
+	First []string // further flags for the first node only
+	Env   []string // further environment variables, for every node
 
 	// Place says where the node of that index in [Mesh.Nodes] runs; nil means here.
 	Place func(i int) (Place, error)
@@ -64,8 +66,6 @@ func Start(ctx context.Context, cfg Config) (*Mesh, error) {
 		cfg.Output = &locked{w: cfg.Output}
 	}
 	m := &Mesh{cfg: cfg}
-	ctx, cancel := context.WithTimeoutCause(ctx, formWait, fmt.Errorf("it had not formed after %s", formWait))
-	defer cancel()
 	for range cfg.Nodes {
 		n, err := m.Join(ctx)
 		if err != nil {
@@ -75,6 +75,8 @@ func Start(ctx context.Context, cfg Config) (*Mesh, error) {
 			cfg.Joined(n)
 		}
 	}
+	ctx, cancel := context.WithTimeoutCause(ctx, formWait, fmt.Errorf("it had not formed after %s", formWait))
+	defer cancel()
 	if err := m.Formed(ctx); err != nil {
 		return nil, m.abandon(err)
 	}
@@ -123,7 +125,10 @@ func (m *Mesh) NewNode(flags ...string) *Node {
 	name := "n" + strconv.Itoa(len(m.Nodes)+1)
 	n := &Node{
 		Name: name, Dir: filepath.Join(m.cfg.Dir, name), bin: m.cfg.Bin, join: m.invite,
-		log: &tail{}, copies: m.cfg.Output, args: slices.Concat(m.cfg.Args, flags),
+		log: &tail{}, copies: m.cfg.Output, args: slices.Concat(m.cfg.Args, flags), env: m.cfg.Env,
+	}
+	if len(m.Nodes) == 0 {
+		n.args = append(n.args, m.cfg.First...)
 	}
 	if m.cfg.Slots > 0 {
 		n.args = append(n.args, "--slots", strconv.Itoa(m.cfg.Slots))

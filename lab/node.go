@@ -24,10 +24,11 @@ import (
 
 // Bounds on what a node may take.
 const (
-	readyWait    = 30 * time.Second // from its start to its ready line
-	stopWait     = 20 * time.Second // from SIGTERM to its end
-	killWait     = 5 * time.Second  // from SIGKILL to its end
-	logBytesKept = 256 << 10        // of the end of a node's log
+	readyWait     = time.Minute      // from its start to its ready line
+	stopWait      = 20 * time.Second // from SIGTERM to its end
+	killWait      = 5 * time.Second  // from SIGKILL to its end
+	logBytesKept  = 256 << 10        // of the end of a node's log
+	logLinesShown = 15               // in an error
 )
 
 // Node is one labmesh process with a data dir of its own. A node that has ended
@@ -38,6 +39,7 @@ type Node struct {
 
 	bin  string
 	args []string // of `labmesh up`
+	env  []string // added to its environment
 	join string   // an invite; looked at by a node that is in no mesh yet
 
 	API client.Config // of the newest life
@@ -89,9 +91,6 @@ func (n *Node) Start(ctx context.Context) error {
 	}
 	args := append([]string{"up", "--data-dir", n.Dir, "--host", "127.0.0.1", "--port", "0", "--mesh-listen", cmp.Or(n.place.Listen, "/ip4/127.0.0.1/tcp/0"),
 		"--worker-id", n.Name, "--hostname", n.Name, "--on-stop", "stop"}, n.args...)
-	if n.join != "" {
-		args = append(args, "--join", n.join)
-	}
 	p, err := n.spawn(args)
 	if err != nil {
 		return fmt.Errorf("start %s: %w", n.Name, err)
@@ -116,7 +115,7 @@ func (n *Node) spawn(args []string) (*process, error) {
 	if n.copies != nil {
 		cmd.Stderr = io.MultiWriter(n.log, prefixed(n.copies, n.Name))
 	}
-	cmd.Env = environ()
+	cmd.Env = slices.Concat(environ(), n.env, []string{"LABMESH_JOIN=" + n.join}) // other users can read arguments
 	cmd.SysProcAttr = attributes()
 	cmd.WaitDelay = killWait // an attempt that outlives the node may hold its stderr
 	lines, err := cmd.StdoutPipe()
@@ -146,11 +145,11 @@ func (p *process) follow(stdout io.Reader) {
 
 // awaitReady reads the ready line, and the invite that follows it.
 func (n *Node) awaitReady(ctx context.Context, p *process) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, readyWait, fmt.Errorf("it was not ready after %s; its log ends: %s", readyWait, n.log))
+	ctx, cancel := context.WithTimeoutCause(ctx, readyWait, fmt.Errorf("it was not ready after %s", readyWait))
 	defer cancel()
 	line, err := p.line(ctx)
 	if err != nil {
-		return fmt.Errorf("%w; its log ends: %s", err, n.log)
+		return fmt.Errorf("%w; its log ends: %s", err, n.log.end())
 	}
 	if !strings.HasPrefix(line, "labmesh ready ") {
 		return fmt.Errorf("it said %q in place of its ready line", line)
@@ -237,11 +236,11 @@ func (n *Node) end(sig syscall.Signal, wait time.Duration) error {
 			return nil
 		}
 		if errors.As(n.proc.err, &exit) {
-			return fmt.Errorf("stop %s: it ended with code %d; its log ends: %s", n.Name, exit.ExitCode(), n.log)
+			return fmt.Errorf("stop %s: it ended with code %d; its log ends: %s", n.Name, exit.ExitCode(), n.log.end())
 		}
 		return fmt.Errorf("stop %s: %w", n.Name, n.proc.err)
 	case <-timer.C:
-		return fmt.Errorf("stop %s: it was there %s after %s; its log ends: %s", n.Name, wait, sig, n.log)
+		return fmt.Errorf("stop %s: it was there %s after %s; its log ends: %s", n.Name, wait, sig, n.log.end())
 	}
 }
 
@@ -349,7 +348,13 @@ func (t *tail) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// String is the last lines.
+// end is the last few lines, for an error.
+func (t *tail) end() string {
+	lines := strings.Split(strings.TrimSpace(t.String()), "\n")
+	return strings.Join(lines[max(0, len(lines)-logLinesShown):], "\n")
+}
+
+// String is all that is kept.
 func (t *tail) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
