@@ -2,7 +2,6 @@ package chaos
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -67,10 +66,8 @@ func (d Drill) Run(ctx context.Context) (Verdict, error) {
 // one after the last fault: a mesh that takes nothing would pass all other checks.
 func (d Drill) play(ctx context.Context, load *Load) error {
 	end := time.Now().Add(d.For)
-	var aimed error
-	inject := Injector{Mesh: d.Mesh, Begins: d.Fault, Back: func() { aimed = errors.Join(aimed, load.Aim(d.Mesh.Nodes)) }}
-	if err := inject.Run(ctx, d.Plan); err != nil || aimed != nil {
-		return errors.Join(err, aimed)
+	if err := d.faults(ctx, load, end); err != nil {
+		return err
 	}
 	least := max(len(load.Acks()), len(rareSamples)+len(commonSamples)) + 1
 	if err := sleep(ctx, time.Until(end)); err != nil {
@@ -79,6 +76,30 @@ func (d Drill) play(ctx context.Context, load *Load) error {
 	return bounded(ctx, healWait, "take tasks", func(ctx context.Context) error {
 		return lab.Until(ctx, func() bool { return len(load.Acks()) >= least })
 	})
+}
+
+// faults makes the faults of the plan with the planned pauses between them. Restarts take time that no plan knows, so
+// it stops at the first fault that would last beyond end. The first fault of the plan is always made.
+func (d Drill) faults(ctx context.Context, load *Load, end time.Time) error {
+	injector := Injector{Mesh: d.Mesh, Begins: d.Fault}
+	var last Fault
+	for i, f := range d.Plan.Faults {
+		pause := f.At - last.At - last.For
+		if i > 0 && pause+f.For > time.Until(end) {
+			break
+		}
+		if err := sleep(ctx, pause); err != nil {
+			return err
+		}
+		if err := injector.inject(ctx, f); err != nil {
+			return err
+		}
+		if err := load.Aim(d.Mesh.Nodes); err != nil { // a restarted node has another port
+			return err
+		}
+		last = f
+	}
+	return nil
 }
 
 // verify adds the checks of a drill to those of [Verify].

@@ -145,6 +145,9 @@ func TestLabCommandLeavesNothingWhileANodeIsFrozen(t *testing.T) {
 }
 
 func TestLabCommandSweepsAfterALabThatDiedWithItsJanitor(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it starts two labs")
+	}
 	u := newLabUser(t)
 	cmd := u.start("lab", "--mode", "coordinator", "--port", "0")
 	u.said(`(The mesh is running)`)
