@@ -277,12 +277,12 @@ class Async(unittest.IsolatedAsyncioTestCase):
 
 // forked has a report of its own for a test that ended its process, as pytest-forked does.
 const forked = `
-import pytest
+from _pytest.runner import CallInfo
 from _pytest.reports import TestReport
 
 def pytest_runtest_protocol(item):
     item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
-    call = pytest.CallInfo.from_call(lambda: 0 / 0, "???")
+    call = CallInfo.from_call(lambda: 0 / 0, "???")
     item.ihook.pytest_runtest_logreport(report=TestReport.from_item_and_call(item, call))
     item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
     return True
