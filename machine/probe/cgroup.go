@@ -42,7 +42,7 @@ func tightest(mount, path, limitFile, usedFile string) (limit, used uint64, ok b
 			limit, ok = l, true
 			used, _ = numberIn(filepath.Join(dir, usedFile)) // 0 claims no less than there is
 		}
-		if path == "/" || path == "." || path == "" {
+		if path == filepath.Dir(path) || path == "" {
 			return limit, used, ok
 		}
 		path = filepath.Dir(path)

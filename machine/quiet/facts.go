@@ -143,7 +143,7 @@ func (f files) cgroups() (out []cgroup) {
 		}
 		for path := filepath.Clean("/" + parts[2]); ; path = filepath.Dir(path) {
 			out = append(out, cgroup{filepath.Join(mount, path), v2})
-			if path == "/" {
+			if path == filepath.Dir(path) {
 				break
 			}
 		}
