@@ -11,11 +11,12 @@ import (
 	"github.com/spf13/pflag"
 )
 
-const envPrefix = "LABMESH_"
+// EnvPrefix begins the variables of labmesh.
+const EnvPrefix = "LABMESH_"
 
 // EnvName is the environment variable that stands for a flag.
 func EnvName(flag string) string {
-	return envPrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+	return EnvPrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
 // taskNames are flags whose variables tell a task of itself, where one runs.

@@ -15,12 +15,12 @@ var secretFlags = []string{"join", "api-key"}
 // InviteMark begins an invite.
 const InviteMark = "labmesh1:"
 
-// secretMarks begin what is a secret wherever it stands: an invite, an API key.
-var secretMarks = []string{InviteMark, "lmk_"}
+// SecretMarks begin what is a secret wherever it stands: an invite, an API key.
+var SecretMarks = []string{InviteMark, "lmk_"}
 
-// handedEnv is the variable in which this program hands itself its arguments when it
+// HandedEnv is the variable in which this program hands itself its arguments when it
 // starts again and they hold a secret: everybody on a machine can list arguments.
-const handedEnv = envPrefix + "ARGUMENTS"
+const HandedEnv = EnvPrefix + "ARGUMENTS"
 
 // HideSecrets returns the arguments of this process, and blanks the secrets among them where
 // the system shows them: in the list of processes (ps), and in /proc/PID/environ, which
@@ -38,8 +38,8 @@ func HideSecrets(shown []string) []string {
 	if len(shown) > 0 && runtime.GOOS == "linux" {
 		hideEnviron(shown[len(shown)-1])
 	}
-	if handed, ok := os.LookupEnv(handedEnv); ok {
-		_ = os.Unsetenv(handedEnv) // it can only fail for a name that is none
+	if handed, ok := os.LookupEnv(HandedEnv); ok {
+		_ = os.Unsetenv(HandedEnv) // it can only fail for a name that is none
 		if data, err := base64.StdEncoding.DecodeString(handed); err == nil {
 			return strings.Split(string(data), "\x00")
 		}
@@ -66,7 +66,7 @@ func secretsIn(args []string) []int {
 		if at := from[i]; at >= 0 && (arg[at:] == "" || arg[at:] == "-" || arg[at] == '@') { // it says where the secret is
 			from[i] = -1
 		}
-		for _, mark := range secretMarks {
+		for _, mark := range SecretMarks {
 			if at := strings.Index(arg, mark); at >= 0 && (from[i] < 0 || at < from[i]) {
 				from[i] = at
 			}
@@ -101,7 +101,7 @@ func hideEnviron(last string) {
 		if !ok { // the environment ends here
 			return
 		}
-		if name == handedEnv || slices.ContainsFunc(secretFlags, func(flag string) bool { return name == EnvName(flag) }) {
+		if name == HandedEnv || slices.ContainsFunc(secretFlags, func(flag string) bool { return name == EnvName(flag) }) {
 			blank(value)
 		}
 		p = unsafe.Add(p, length+1)
@@ -127,5 +127,5 @@ func HandOver(args, environ []string) (shown, env []string) {
 	if !secret {
 		return args, environ
 	}
-	return shown, append(slices.Clip(environ), handedEnv+"="+base64.StdEncoding.EncodeToString([]byte(strings.Join(args, "\x00"))))
+	return shown, append(slices.Clip(environ), HandedEnv+"="+base64.StdEncoding.EncodeToString([]byte(strings.Join(args, "\x00"))))
 }
