@@ -10,7 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/labmesh/labmesh/cmd/internal/workcmd"
+	"github.com/labmesh/labmesh/cmd/labmesh/service"
 	"github.com/labmesh/labmesh/machine/speed"
+	"github.com/labmesh/labmesh/process/cgroup"
 	"github.com/labmesh/labmesh/process/keeper"
 	"github.com/labmesh/labmesh/process/sandbox"
 	"github.com/labmesh/labmesh/store/duckdb"
@@ -89,6 +91,16 @@ func newInternalCommand(a *app) *cobra.Command {
 			Use: calibrateCommand + " DIR MEMORY", Short: "Measure how fast this machine is", Example: "  labmesh internal calibrate . 0",
 			Args: args(cobra.ExactArgs(2), "it takes a directory on the disk to measure, and the machine's memory in bytes, or 0"),
 			RunE: func(cmd *cobra.Command, on []string) error { return speed.Main(cmd.Context(), a.out, on[0], on[1]) },
+		},
+		&cobra.Command{
+			Use: service.Stopped, Short: "Let systemd start the node again while its tasks run", Example: "  labmesh internal stopped",
+			Args: args(cobra.NoArgs, "it takes no arguments, and is started by systemd"),
+			RunE: func(*cobra.Command, []string) error {
+				if a.getenv("EXIT_STATUS") != service.ExitCgroup {
+					return nil
+				}
+				return cgroup.Release()
+			},
 		},
 		&cobra.Command{
 			Use: queryCommand, Short: "Answer a statement of SQL on a copy of the ledger", Example: "  labmesh internal query",

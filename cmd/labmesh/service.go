@@ -90,6 +90,7 @@ type machineService struct {
 	dataDir string
 	as      string // the user it runs as; "" for whoever installs it
 	apple   bool
+	dropIn  bool                                             // the file adds to the unit of a package
 	control func(ctx context.Context, words ...string) error // systemctl, or launchctl
 }
 
@@ -120,6 +121,9 @@ func serviceHere(a *app, as string) (*machineService, error) {
 		tool, s.file = "launchctl", filepath.Join(home, "Library/LaunchAgents", service.Label+".plist")
 	case root:
 		s.file = "/etc/systemd/system/" + service.Name + ".service"
+		if s.dropIn = packagedUnitCounts(s.file); s.dropIn {
+			s.file += ".d/install.conf"
+		}
 	default:
 		first, s.file = []string{"--user"}, filepath.Join(orElse(a.getenv("XDG_CONFIG_HOME"), filepath.Join(home, ".config")), "systemd/user", service.Name+".service")
 	}
@@ -135,6 +139,13 @@ func serviceHere(a *app, as string) (*machineService, error) {
 		return nil
 	}
 	return s, nil
+}
+
+// packagedUnitCounts reports whether a package has installed the unit, and there is none at own to take its place.
+func packagedUnitCounts(own string) bool {
+	_, packaged := os.Stat(service.PackagedUnit)
+	_, replaced := os.Lstat(own)
+	return packaged == nil && errors.Is(replaced, fs.ErrNotExist)
 }
 
 func (s *machineService) install(ctx context.Context, a *app, join, words []string, start bool) error {
@@ -163,6 +174,8 @@ func (s *machineService) install(ctx context.Context, a *app, join, words []stri
 	text := service.Systemd(n)
 	if s.apple {
 		text = service.Launchd(n)
+	} else if s.dropIn {
+		text = service.DropIn(n)
 	}
 	if err := os.MkdirAll(filepath.Dir(s.file), 0o755); err != nil {
 		return fmt.Errorf("install the service: %w", err)
@@ -276,7 +289,7 @@ func pause(ctx context.Context, d time.Duration) {
 }
 
 func (s *machineService) uninstall(ctx context.Context, a *app) error {
-	if _, err := os.Stat(s.file); errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(s.file); errors.Is(err, fs.ErrNotExist) && !s.dropIn {
 		return fmt.Errorf("there is no service of labmesh to take away: %s is not there", s.file)
 	}
 	var err error
@@ -284,9 +297,13 @@ func (s *machineService) uninstall(ctx context.Context, a *app) error {
 		err = s.control(ctx, "unload", "-w", s.file)
 	} else {
 		err = s.control(ctx, "disable", "--now", service.Name)
+		_ = s.control(ctx, "kill", service.Name) // the keeper and its tasks, if there are any
 	}
-	if err = errors.Join(err, os.Remove(s.file)); err != nil {
+	if err = errors.Join(err, os.RemoveAll(s.file)); err != nil {
 		return err
+	}
+	if s.dropIn {
+		_ = os.Remove(filepath.Dir(s.file)) // unless it has other drop-ins
 	}
 	if !s.apple {
 		err = s.control(ctx, "daemon-reload")

@@ -22,6 +22,9 @@ func Open(Config) (*Pool, error) { return nil, errors.New("this system has no cg
 // Scope does nothing.
 func Scope(context.Context, string, bool, int) error { return nil }
 
+// Release does nothing.
+func Release() error { return nil }
+
 // Holds is nothing.
 func (*Pool) Holds() []string { return nil }
 

@@ -67,18 +67,27 @@ func (l *Leaf) make() error {
 			}
 		}
 		l.places = append(l.places, at)
-		for _, c := range t.holds {
-			if !slices.Contains(needs, c) {
-				continue
-			}
-			for _, s := range settings(t.v2, c, l.limits) {
-				if err := write(at.dir, s); err != nil {
-					return err
-				}
-			}
+		if err := at.limit(l.limits); err != nil {
+			return err
 		}
 	}
 	return l.open()
+}
+
+// limit sets the limits that the tree of at can hold.
+func (at place) limit(lim Limits) error {
+	needs := lim.needs()
+	for _, c := range at.tree.holds {
+		if !slices.Contains(needs, c) {
+			continue
+		}
+		for _, s := range settings(at.tree.v2, c, lim) {
+			if err := write(at.dir, s); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // open opens the files by which the leaf is looked at.

@@ -31,6 +31,8 @@ func (p *Pool) Adopt(name string, lim Limits) (*Leaf, error) {
 		at := place{t, filepath.Join(t.dir, name), true}
 		if _, err := os.Stat(at.dir); err != nil {
 			at.dir, at.own = t.dir, false
+		} else if t.v2 {
+			_ = at.limit(lim) // [Release] may have taken them; the program is better kept without than lost
 		}
 		l.places = append(l.places, at)
 	}

@@ -14,6 +14,18 @@ const (
 	Label = "org.labmesh.node" // for launchd
 )
 
+// Where the packages put the program and its unit.
+const (
+	PackagedProgram = "/usr/bin/" + Name
+	PackagedUnit    = "/usr/lib/systemd/system/" + Name + ".service"
+)
+
+// Stopped is the command below `labmesh internal` that systemd runs when the node has ended or could not start.
+const Stopped = "stopped"
+
+// ExitCgroup is the EXIT_STATUS that Stopped is given when systemd could not put the node into its cgroup.
+const ExitCgroup = "219"
+
 // Node is a node that is to run as a service.
 type Node struct {
 	Program string   // the path of labmesh
@@ -25,14 +37,34 @@ type Node struct {
 // Systemd is the unit of a node. Its tasks survive a restart of the node, are held to their limits, and find the machine as a
 // program of the same user does: options that protect the machine from a service would hold for each task too.
 func Systemd(n Node) string {
-	who, wanted := "", "default.target"
-	if n.User != "" {
-		who, wanted = "User="+n.User+"\n", "multi-user.target"
+	if n.User == "" {
+		return unit(commands(n), "default.target")
 	}
+	return unit("User="+n.User+"\n"+environmentFile+commands(n), "multi-user.target")
+}
+
+// Packaged is the unit that the packages carry, for a node with its data in /var/lib/labmesh.
+func Packaged() string {
+	n := Node{Program: PackagedProgram, Args: []string{"--data-dir", "/var/lib/" + Name}}
+	return unit("User="+Name+"\nStateDirectory="+Name+"\nStateDirectoryMode=0700\n"+environmentFile+commands(n), "multi-user.target")
+}
+
+// DropIn makes the unit of the packages that of n. The rest of the unit stays the package's, and is upgraded with it.
+func DropIn(n Node) string {
+	return "# Written by labmesh service install.\n[Service]\nUser=" + n.User + "\nStateDirectory=\nExecStart=\nExecStopPost=\n" + commands(n)
+}
+
+const environmentFile = "EnvironmentFile=-/etc/default/" + Name + "\n"
+
+func commands(n Node) string {
 	words := append([]string{n.Program, "up"}, n.Args...)
 	for i, w := range words {
 		words[i] = unitWord(w)
 	}
+	return "ExecStart=" + strings.Join(words, " ") + "\nExecStopPost=-" + words[0] + " internal " + Stopped + "\n"
+}
+
+func unit(start, wantedBy string) string {
 	return fmt.Sprintf(`[Unit]
 Description=labmesh, the node of this machine
 Wants=network-online.target
@@ -40,20 +72,23 @@ After=network-online.target
 StartLimitIntervalSec=0
 
 [Service]
-%sExecStart=%s
-Restart=always
+%sRestart=always
 RestartSec=1
+# An invite is a secret, and others read the journal. labmesh invite makes one.
+Environment=LABMESH_NO_INVITE=true
 # The keeper of running tasks stays when the node stops: the next start takes them up.
 KillMode=process
 # The node makes control groups for its tasks, which hold them to their limits.
 Delegate=yes
 DelegateSubgroup=labmesh-agent
 TasksMax=infinity
-LimitNOFILE=65536
+LimitNOFILE=65536:524288
+# A task that runs out of memory does not stop the node.
+OOMPolicy=continue
 
 [Install]
 WantedBy=%s
-`, who, strings.Join(words, " "), wanted)
+`, start, wantedBy)
 }
 
 // unitWord is s as one word of a command in a unit.
@@ -87,6 +122,7 @@ func Launchd(n Node) string {
 	}
 	entry("RunAtLoad", "<true/>")
 	entry("KeepAlive", "<true/>")
+	entry("ProcessType", text("Interactive")) // launchd throttles other jobs, and their tasks with them
 	entry("StandardOutPath", text(n.Log))
 	entry("StandardErrorPath", text(n.Log))
 	return `<?xml version="1.0" encoding="UTF-8"?>

@@ -2,9 +2,11 @@ package service_test
 
 import (
 	"encoding/xml"
+	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -55,5 +57,26 @@ func TestPropertyListKeepsWords(t *testing.T) {
 	must.Do(t, xml.Unmarshal([]byte(service.Launchd(service.Node{Program: "/usr/local/bin/labmesh", Args: odd, Log: "/tmp/log"})), &list))
 	if want := append([]string{"/usr/local/bin/labmesh", "up"}, odd...); !slices.Equal(list.Words, want) {
 		t.Errorf("%q, want %q", list.Words, want)
+	}
+}
+
+var update = flag.Bool("update", false, "write the unit of the packages")
+
+func TestPackagesCarryTheSameUnit(t *testing.T) {
+	t.Parallel()
+	const path = "../../../packaging/labmesh.service"
+	if *update {
+		must.Do(t, os.WriteFile(path, []byte(service.Packaged()), 0o644))
+	}
+	if string(must.Get(os.ReadFile(path))(t)) != service.Packaged() {
+		t.Errorf("%s is out of date: run this test with -update", path)
+	}
+}
+
+func TestUnitTakesNothingFromTasks(t *testing.T) {
+	t.Parallel()
+	inherited := regexp.MustCompile(`(?m)^(Protect|Private|Restrict|MemoryDeny|NoNewPrivileges|OOMScoreAdjust|DynamicUser|SystemCall).*`)
+	if found := inherited.FindAllString(service.Packaged(), -1); found != nil {
+		t.Errorf("tasks would inherit %q", found)
 	}
 }
