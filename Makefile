@@ -7,6 +7,7 @@ MAKEFLAGS   += --no-builtin-rules
 
 GO        ?= go
 BIN       ?= bin/labmesh
+PREFIX    ?= /usr/local
 FUZZTIME  ?= 30s
 BENCH     ?= .
 BENCHTIME ?= 1s
@@ -39,14 +40,31 @@ CHAOS ?= -bench . -chaos.long
 SEEDS ?= 2000
 FIRST ?= 1
 
-.PHONY: help build fmt vet check needs test test-all test-gpu test-browser pictures test-python short race sim fuzz bench bench-engine chaos demo lab clean
+.PHONY: help build install uninstall packages test-packages fmt vet check needs test test-all test-gpu test-browser pictures test-python short race sim fuzz bench bench-engine chaos demo lab clean
 
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
 
 build: ## build bin/labmesh
 	$(GO) build -trimpath -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/labmesh
 	@cp $(BIN) $(BIN).copy && mv $(BIN).copy $(BIN) # as it was linked, Linux keeps it in huge pages, and a node seems to take 25 MB more
+
+# Under sudo it installs what was built: root has neither your Go nor its caches.
+install: $(if $(and $(SUDO_USER),$(wildcard $(BIN))),,build) ## install labmesh, completions and the manual in PREFIX (/usr/local), below DESTDIR
+	umask 022 && mkdir -p "$(DESTDIR)$(PREFIX)/bin"
+	install -m 755 $(BIN) "$(DESTDIR)$(PREFIX)/bin/labmesh"
+	packaging/share "$(DESTDIR)$(PREFIX)/bin/labmesh" "$(DESTDIR)$(PREFIX)/share"
+
+uninstall: ## remove what make install has installed
+	rm -rf "$(DESTDIR)$(PREFIX)"/{bin/labmesh,share/{labmesh,doc/labmesh,bash-completion/completions/labmesh,zsh/site-functions/_labmesh,fish/vendor_completions.d/labmesh.fish}}
+
+packages: ## .deb, .rpm, archives, SBOMs and checksums in dist; ARCHS and WORKERS choose (docs/install.md)
+	@scripts/needs packages
+	packaging/build dist
+
+test-packages: packages ## install, run, upgrade and remove the packages on fresh systems; takes root
+	@scripts/needs test-packages
+	packaging/test dist
 
 fmt:
 	@unformatted=$$(gofmt -l .); \
@@ -59,6 +77,7 @@ check: fmt vet ## gofmt and go vet, and staticcheck, golangci-lint and govulnche
 	@scripts/check-with staticcheck   honnef.co/go/tools/cmd/staticcheck@$(STATICCHECK_VERSION) ./...
 	@scripts/check-with golangci-lint github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION) run ./...
 	@scripts/check-with govulncheck   golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK_VERSION) ./...
+	@scripts/check-workflows
 
 needs:
 	@scripts/needs
