@@ -131,10 +131,10 @@ chaos: sim ## break machines and lines under meshes of real processes, best as r
 	scripts/gotest -count=1 -vet=off -ldflags='-s -w' -benchtime 1x -timeout 10h ./chaos/ $(CHAOS)
 
 demo: build ## three nodes on this machine, real work, the leader killed in the middle; exits 1 if anything is lost
-	$(GO) run ./cmd/demo -bin $(BIN)
+	$(BIN) lab --chaos
 
 lab: build ## the same three nodes, left running until Ctrl-C
-	$(GO) run ./cmd/demo -bin $(BIN) -stay
+	$(BIN) lab --stay
 
 clean: ## remove what was built
 	rm -rf bin dist
