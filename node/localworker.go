@@ -193,10 +193,7 @@ func (l *localWorker) run(ctx context.Context) error {
 	}
 	l.desk.open.Store(true)
 	l.tell()
-	defer context.AfterFunc(ctx, func() {
-		l.leaving.Store(true)
-		l.tell()
-	})()
+	defer context.AfterFunc(ctx, l.withdraw)()
 	if l.lender != nil {
 		l.lender.look(ctx) // first: what an earlier life has paused is not to go on while the owner is here
 	}
@@ -269,6 +266,12 @@ func (l *localWorker) advertise(a *labmesh.Advert) {
 	if l.leaving.Load() {
 		a.Accepts, a.Reason = false, "its node stops"
 	}
+}
+
+// withdraw tells the mesh that this worker takes no more tasks, since its node stops.
+func (l *localWorker) withdraw() {
+	l.leaving.Store(true)
+	l.tell()
 }
 
 // desk is the worker's desk, as its link to the mesh shows it.

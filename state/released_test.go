@@ -307,17 +307,15 @@ func (l *fixedLog) post() {
 	l.do(queue, queue)
 	for _, m := range queue.Messages {
 		try, events := labmesh.SettleMessage{Webhook: "h0", Event: m.Event, Try: 1, Error: "x"}, []labmesh.EventPosition{m.Event}
-		switch {
-		case l.chance(2):
+		if l.chance(2) {
 			try.Error = ""
-		case l.chance(2):
+		} else if l.chance(2) {
 			try.Retry = l.at.Add(time.Minute)
 		}
 		l.do(try, try)
-		switch {
-		case l.chance(2):
+		if l.chance(2) {
 			l.do(labmesh.ResendMessages{Webhook: "h0", Events: events})
-		case l.chance(2):
+		} else if l.chance(2) {
 			l.do(labmesh.DiscardMessages{Webhook: "h0", Events: events})
 		}
 	}

@@ -50,9 +50,9 @@ type record struct {
 	Schedule *labmesh.Schedule     `json:"schedule,omitempty" level:"12"`
 	Sweep    *labmesh.Sweep        `json:"sweep,omitempty" level:"12"`
 	Program  *program              `json:"program,omitempty" level:"12"`
-	Webhook  *Outbox               `json:"webhook,omitempty" level:"14"`
-	Message  *message              `json:"message,omitempty" level:"14"` // after its webhook
-	End      bool                  `json:"end,omitempty"`                // the last record: what lacks it was cut off
+	Webhook  *Outbox               `json:"webhook,omitempty"   level:"14"`
+	Message  *message              `json:"message,omitempty"   level:"14"` // after its webhook
+	End      bool                  `json:"end,omitempty"`                  // the last record: what lacks it was cut off
 }
 
 type message struct {

@@ -20,11 +20,12 @@ import (
 	"github.com/labmesh/labmesh/node/rpc"
 )
 
-// Limits of a node's checks before it restarts.
+// How long a node waits before it restarts.
 const (
 	checkTimeout = 30 * time.Second       // for the new binary
 	quorumWait   = 5 * time.Second        // for voters that are not ready, or not connected yet after their own restart
 	quorumPause  = 250 * time.Millisecond // between two rounds of asking them
+	startsWait   = 500 * time.Millisecond // for tasks that were just placed here to reach the keeper
 )
 
 // Program is the process that runs a node.
@@ -39,13 +40,14 @@ type Program interface {
 
 // Config is what a node needs to take part in an upgrade.
 type Config struct {
-	Program Program // nil if the node cannot restart itself
-	Version string
-	Host    *mesh.Host
-	Replica *consensus.Replica      // nil on a leaf
-	Trusted func() []labmesh.NodeID // the members that may ask
-	Ready   <-chan struct{}         // closed when the node has caught up after its start
-	Logger  *slog.Logger
+	Program  Program // nil if the node cannot restart itself
+	Version  string
+	Host     *mesh.Host
+	Replica  *consensus.Replica      // nil on a leaf
+	Trusted  func() []labmesh.NodeID // the members that may ask
+	Ready    <-chan struct{}         // closed when the node has caught up after its start
+	Withdraw func()                  // has no more tasks placed on the node
+	Logger   *slog.Logger
 }
 
 // Upgrader answers for this node. On a replica it also asks the other nodes (plan.go).
@@ -135,6 +137,8 @@ func (u *Upgrader) restart(ctx context.Context) *labmesh.Error {
 		}
 	}
 	u.cfg.Logger.InfoContext(ctx, "restarting into the binary on disk")
+	u.cfg.Withdraw()
+	sleep.For(ctx, startsWait)
 	u.cfg.Program.Restart()
 	return nil
 }
