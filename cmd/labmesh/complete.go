@@ -14,6 +14,7 @@ import (
 	"github.com/labmesh/labmesh/api"
 	"github.com/labmesh/labmesh/bench"
 	"github.com/labmesh/labmesh/client"
+	"github.com/labmesh/labmesh/cmd/internal/cli"
 )
 
 const (
@@ -99,11 +100,11 @@ func (a *app) offered(f *pflag.Flag) cobra.CompletionFunc {
 			n = aTask
 		}
 		i := slices.IndexFunc(keys, func(key string) bool { return asked[key] != nil })
-		if n == nil && i < 0 || flagsFromEnv(cmd, a.lookup) != nil {
+		if n == nil && i < 0 || cli.FlagsFromEnv(cmd, a.lookup) != nil {
 			return nil, how
 		}
 		if strings.HasPrefix(a.key, "@") {
-			a.key, _ = readGiven(cmd.Context(), a, "api-key", a.key)
+			a.key, _ = cli.Given(cmd.Context(), a.in, a.err, "api-key", a.key)
 		}
 		c, err := a.client()
 		if err != nil {

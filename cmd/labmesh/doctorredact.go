@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/labmesh/labmesh/cmd/internal/cli"
 )
 
 const (
@@ -18,7 +20,7 @@ var secretVariable = regexp.MustCompile(secretWords)
 // secretForms match secrets by how they look. The first group of each is kept.
 var secretForms = []*regexp.Regexp{
 	regexp.MustCompile(`(-----BEGIN [A-Z ]*PRIVATE KEY-----)[\w\s+/=\\]*`),
-	regexp.MustCompile(`(` + strings.Join(secretMarks, "|") + `|whsec_|\bgh[pousr]_|github_pat_|glpat-|\bhf_|\beyJ)[\w.+/=-]+`), // eyJ begins a JSON web token
+	regexp.MustCompile(`(` + strings.Join(cli.SecretMarks, "|") + `|whsec_|\bgh[pousr]_|github_pat_|glpat-|\bhf_|\beyJ)[\w.+/=-]+`), // eyJ begins a JSON web token
 	regexp.MustCompile(`(\b(?:Bearer|Basic) )[\w.~+/=-]+`),
 	regexp.MustCompile(`(://[^\s/?#"]+[/?#])[^\s"]+`), // the path of a webhook is its password
 	regexp.MustCompile(`(` + secretWords + `(?:\\?"?[=:] ?))(?:\\?"(?:[^"\\\n]|\\.)*"|'[^'\n]*'|[^\s"]+)`),

@@ -19,6 +19,7 @@ import (
 
 	"github.com/labmesh/labmesh/api"
 	"github.com/labmesh/labmesh/client"
+	"github.com/labmesh/labmesh/cmd/internal/cli"
 	"github.com/labmesh/labmesh/cmd/labmesh/service"
 )
 
@@ -149,7 +150,7 @@ func (r *bugReport) findings(context.Context) (string, error) {
 func (r *bugReport) variables(context.Context) (string, error) {
 	var names []string
 	for _, v := range r.environ {
-		if name, _, _ := strings.Cut(v, "="); strings.HasPrefix(name, envPrefix) || strings.HasSuffix(strings.ToUpper(name), "_PROXY") {
+		if name, _, _ := strings.Cut(v, "="); strings.HasPrefix(name, cli.EnvPrefix) || strings.HasSuffix(strings.ToUpper(name), "_PROXY") {
 			names = append(names, name)
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+
+	"github.com/labmesh/labmesh/cmd/internal/workcmd"
 )
 
 // onHangup calls recheck at each SIGHUP until ctx ends. One that came because the
@@ -13,7 +15,7 @@ func onHangup(ctx context.Context, recheck func()) {
 	if signal.Ignored(syscall.SIGHUP) {
 		return
 	}
-	inTerminal := hasTerminal()
+	inTerminal := workcmd.HasTerminal()
 	hup := make(chan os.Signal, 1)
 	signal.Notify(hup, syscall.SIGHUP)
 	defer signal.Stop(hup)
@@ -23,20 +25,11 @@ func onHangup(ctx context.Context, recheck func()) {
 		case <-ctx.Done():
 			return
 		}
-		if inTerminal && !hasTerminal() {
+		if inTerminal && !workcmd.HasTerminal() {
 			signal.Reset(syscall.SIGHUP)
 			_ = syscall.Kill(os.Getpid(), syscall.SIGHUP) // which ends us here
 			return
 		}
 		recheck()
 	}
-}
-
-// hasTerminal reports whether this process has a controlling terminal that is still there.
-func hasTerminal() bool {
-	f, err := os.OpenFile("/dev/tty", os.O_RDWR|syscall.O_NOCTTY, 0)
-	if err != nil {
-		return false
-	}
-	return f.Close() == nil
 }

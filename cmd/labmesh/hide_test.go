@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/labmesh/labmesh/cmd/internal/cli"
 	"github.com/labmesh/labmesh/internal/must"
 )
 
@@ -19,7 +20,7 @@ const asShown = "LABMESH_TEST_AS_SHOWN"
 
 // showSelf prints the arguments that this process goes by, and then its arguments and environment as others see them.
 func showSelf(out io.Writer) int {
-	fmt.Fprintln(out, strings.Join(hideSecrets(os.Args)[1:], " "))
+	fmt.Fprintln(out, strings.Join(cli.HideSecrets(os.Args)[1:], " "))
 	for _, name := range []string{"cmdline", "environ"} {
 		data, err := os.ReadFile("/proc/self/" + name)
 		if err != nil {
@@ -75,7 +76,7 @@ func TestWhichArgumentsAreSecret(t *testing.T) {
 		"up --tag join=abc --join":                 "up --tag join=abc --join",
 	} {
 		args := strings.Fields(line)
-		shown, env := handOver(args, nil)
+		shown, env := cli.HandOver(args, nil)
 		if got := strings.Join(shown, " "); got != want {
 			t.Errorf("%s: it is shown as %q, not %q", line, got, want)
 		}

@@ -62,9 +62,6 @@ func shutIn(args []string) (code int, asked bool) {
 	return sandbox.Main(args[3:]), true
 }
 
-// measure is the runner of the built-in engine.
-var measure = workcmd.Measure
-
 func newInternalCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{Use: internalCommand, Short: "What the node runs in child processes", Hidden: true}
 	cmd.AddCommand(workcmd.Children()...)

@@ -20,6 +20,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/cmd/internal/cli"
 	"github.com/labmesh/labmesh/lab"
 	"github.com/labmesh/labmesh/node/datadir"
 	"github.com/labmesh/labmesh/process/cgroup"
@@ -120,7 +121,7 @@ checks, until Ctrl-C.`,
 // withoutNodeSettings hides the variables that belong to this machine's own node: a lab must not take its ledger or port.
 func withoutNodeSettings(lookup func(string) (string, bool)) func(string) (string, bool) {
 	return func(name string) (string, bool) {
-		if slices.ContainsFunc([]string{"db-path", "host", "port", "worker-id"}, func(flag string) bool { return envName(flag) == name }) {
+		if slices.ContainsFunc([]string{"db-path", "host", "port", "worker-id"}, func(flag string) bool { return cli.EnvName(flag) == name }) {
 			return "", false
 		}
 		return lookup(name)

@@ -18,6 +18,7 @@ import (
 	"github.com/labmesh/labmesh/api"
 	"github.com/labmesh/labmesh/chaos"
 	"github.com/labmesh/labmesh/client"
+	"github.com/labmesh/labmesh/cmd/internal/cli"
 	"github.com/labmesh/labmesh/internal/sleep"
 	"github.com/labmesh/labmesh/lab"
 )
@@ -183,7 +184,7 @@ func (r *labRun) work(ctx context.Context) (err error) {
 	ctx, cancel := r.forRunTime(ctx)
 	defer cancel()
 	cmd := r.scratch.Command(ctx, r.self, "worker", "--coordinator", url, "--worker-id", r.f.workerID)
-	cmd.Env = append(cmd.Env, envName("api-key")+"="+key)
+	cmd.Env = append(cmd.Env, cli.EnvName("api-key")+"="+key)
 	cmd.Stdout, cmd.Stderr = r.a.out, r.a.err
 	err = cmd.Run()
 	var exit *exec.ExitError

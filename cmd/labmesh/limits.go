@@ -12,7 +12,6 @@ import (
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/api"
 	"github.com/labmesh/labmesh/client"
-	"github.com/labmesh/labmesh/process"
 	"github.com/labmesh/labmesh/process/cgroup"
 )
 
@@ -132,19 +131,4 @@ func unheld(workers []api.WorkerSummary, asked []string, only labmesh.WorkerID) 
 		}
 	}
 	return missing, there
-}
-
-// enterHeld notes what limits a light worker holds its tasks to, as a node does.
-func enterHeld(host *process.Host, c *labmesh.Capabilities) {
-	held, why := host.Holds()
-	if len(why) == 0 {
-		c.Tools["limits"] = strings.Join(held, ", ") + " (" + host.Version() + ")"
-		return
-	}
-	for _, name := range held {
-		c.Tools["limits."+name] = host.Version()
-	}
-	if c.Absent["cgroup"] = cgroup.Reasons(why); host.Cgroups() != nil {
-		c.Absent["cgroup"] = host.Cgroups().Error()
-	}
 }

@@ -8,17 +8,20 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+
+	"github.com/labmesh/labmesh/cmd/internal/cli"
+	"github.com/labmesh/labmesh/cmd/internal/workcmd"
 )
 
 func main() {
-	args := hideSecrets(os.Args)
+	args := cli.HideSecrets(os.Args)
 	if code, asked := shutIn(args); asked {
 		os.Exit(code)
 	}
 	if code, asked := keepPrograms(args, os.Stderr); asked {
 		os.Exit(code)
 	}
-	if code, asked := measure(args, os.Stdin, os.Stdout, os.Stderr); asked {
+	if code, asked := workcmd.Measure(args, os.Stdin, os.Stdout, os.Stderr); asked {
 		os.Exit(code)
 	}
 	slacken(args)

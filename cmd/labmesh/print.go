@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/cmd/internal/cli"
 )
 
 // ago says how long before now t was, e.g. "3m ago".
@@ -22,14 +23,6 @@ func ago(now, t time.Time) string {
 		return "in " + short(-d)
 	}
 	return short(d) + " ago"
-}
-
-// shellWord is s as one word of a shell's command line.
-func shellWord(s string) string {
-	if s != "" && strings.Trim(s, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:@%+=,") == "" {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
 // sinceTime is a moment since when something is so, as nodes say it.
@@ -100,3 +93,6 @@ func phaseColour(p labmesh.Phase) string {
 	}
 	return plain
 }
+
+// shellWord is s as one word of a shell's command line.
+func shellWord(s string) string { return cli.ShellWord(s) }

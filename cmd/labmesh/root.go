@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/cmd/internal/cli"
 )
 
 // subcommands lists every command, in the order of the help text.
@@ -87,7 +88,7 @@ or input, 3 no node or no leader, 4 not permitted, 124 timed out waiting.`,
 				a.offer(cmd.Root())
 				return nil
 			}
-			if err := flagsFromEnv(cmd, a.lookup); err != nil {
+			if err := cli.FlagsFromEnv(cmd, a.lookup); err != nil {
 				return err
 			}
 			a.began = true

@@ -13,6 +13,7 @@ import (
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/bench"
+	"github.com/labmesh/labmesh/cmd/internal/workcmd"
 	"github.com/labmesh/labmesh/internal/must"
 )
 
@@ -25,7 +26,7 @@ func TestMain(m *testing.M) {
 		os.Exit(showSelf(os.Stdout))
 	}
 	if what := os.Getenv(asRunner); what != "" {
-		code, _ := measure([]string{"labmesh", internalCommand, runnerCommand, what}, os.Stdin, os.Stdout, os.Stderr)
+		code, _ := workcmd.Measure([]string{"labmesh", internalCommand, runnerCommand, what}, os.Stdin, os.Stdout, os.Stderr)
 		os.Exit(code)
 	}
 	os.Exit(m.Run())
@@ -90,7 +91,7 @@ func TestTheRunnerProbes(t *testing.T) {
 func TestOnlyTheRunnersCommandLinesAreTaken(t *testing.T) {
 	t.Parallel()
 	for _, args := range [][]string{{"labmesh"}, {"labmesh", internalCommand, runnerCommand}, {"labmesh", internalCommand, runnerCommand, "rum"}, {"labmesh", internalCommand, keeperCommand, "run"}} {
-		if _, asked := measure(args, nil, nil, nil); asked {
+		if _, asked := workcmd.Measure(args, nil, nil, nil); asked {
 			t.Errorf("%v is taken", args)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/api"
 	"github.com/labmesh/labmesh/client"
+	"github.com/labmesh/labmesh/cmd/internal/cli"
 	"github.com/labmesh/labmesh/crontab"
 	"github.com/labmesh/labmesh/taskfile"
 )
@@ -84,7 +85,7 @@ func bindProject(flags *pflag.FlagSet, of *client.OfSchedule) {
 // completeSchedules offers a shell the names of schedules.
 func completeSchedules(a *app) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, given []string, _ string) (names []cobra.Completion, _ cobra.ShellCompDirective) {
-		if len(given) > 0 || flagsFromEnv(cmd, a.lookup) != nil {
+		if len(given) > 0 || cli.FlagsFromEnv(cmd, a.lookup) != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
 		c, err := a.client()
@@ -194,7 +195,7 @@ func missedPolicy(word string) labmesh.MissedPolicy {
 // onlyFlags refuses flags that say what a task is, where something else says it.
 func (a *app) onlyFlags(cmd *cobra.Command, may ...string) (err error) {
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
-		if _, standing := a.lookup(envName(f.Name)); f.Changed && !standing && !slices.Contains(may, f.Name) {
+		if _, standing := a.lookup(cli.EnvName(f.Name)); f.Changed && !standing && !slices.Contains(may, f.Name) {
 			err = usagef("--%s describes a program that follows --: write it into the task", f.Name)
 		}
 	})

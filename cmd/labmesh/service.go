@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/labmesh/labmesh/client"
+	"github.com/labmesh/labmesh/cmd/internal/cli"
 	"github.com/labmesh/labmesh/cmd/labmesh/service"
 	"github.com/labmesh/labmesh/internal/disk"
 	"github.com/labmesh/labmesh/node"
@@ -60,7 +61,7 @@ data stays.`,
 			if err != nil {
 				return err
 			}
-			warnShown(a, "join", join...)
+			cli.WarnShown(a.err, "join", join...)
 			return s.install(cmd.Context(), a, join, words, !later)
 		},
 	}

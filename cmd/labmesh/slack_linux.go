@@ -5,6 +5,8 @@ import (
 	"runtime"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/labmesh/labmesh/cmd/internal/cli"
 )
 
 // timerSlack is how much later than asked the kernel may wake a node's threads, and
@@ -32,7 +34,7 @@ func slacken(args []string) {
 		return
 	}
 	if err := unix.Prctl(unix.PR_SET_TIMERSLACK, timerSlack, 0, 0, 0); err == nil {
-		shown, env := handOver(args, os.Environ())
+		shown, env := cli.HandOver(args, os.Environ())
 		_ = unix.Exec(path, shown, env) // returns if it cannot be
 	}
 }

@@ -19,6 +19,8 @@ import (
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/client"
+	"github.com/labmesh/labmesh/cmd/internal/cli"
+	"github.com/labmesh/labmesh/cmd/internal/workcmd"
 	"github.com/labmesh/labmesh/consensus"
 	"github.com/labmesh/labmesh/machine/probe"
 	"github.com/labmesh/labmesh/machine/speed"
@@ -49,7 +51,7 @@ type upFlags struct {
 
 	blobCache string
 	preflight bool
-	powers    powerFlags
+	powers    workcmd.PowerFlags
 }
 
 func newUpCommand(a *app) *cobra.Command {
@@ -102,7 +104,7 @@ as root can have them run as another (--task-user).`,
 	fl.Var((*tagsFlag)(&f.tags), "tag", "`key=value` that tasks may ask for; may be repeated")
 	fl.StringArrayVar(&f.counted, "resource", nil, "`NAME=COUNT` of something countable that tasks may take here, e.g. board=2; may be repeated")
 	fl.Var(&f.declared, "declare", "a `device` that this machine has, whatever is found: cuda:name=NVIDIA T4,memory_gb=16,compute=7.5; may be repeated")
-	f.powers.add(fl)
+	f.powers.Add(fl)
 	addLendFlags(fl, &f.cfg.Work.Lending)
 	fl.StringVar(&f.blobCache, "blob-cache", "", "how much `SIZE` bundles and artifacts may take on this disk, e.g. 50GiB (default 10GiB, or a tenth of a smaller disk)")
 	fl.IntVar(&f.cfg.Log.MaxReplicas, "max-replicas", consensus.MaxReplicas, "how many nodes of the mesh hold a copy of its log; those that join beyond are leaves, which work without one")
@@ -144,7 +146,7 @@ func (f *declaredFlag) Set(value string) error {
 }
 
 func runUp(cmd *cobra.Command, a *app, f *upFlags) error {
-	forget()
+	cli.ForgetSecrets()
 	if err := flagsFromFile(cmd, f.file); err != nil {
 		return usageError{err}
 	}
@@ -152,7 +154,7 @@ func runUp(cmd *cobra.Command, a *app, f *upFlags) error {
 	if err != nil {
 		return usageError{err}
 	}
-	warnShown(a, "join", cfg.Net.Join...)
+	cli.WarnShown(a.err, "join", cfg.Net.Join...)
 	if cfg.Net.Join, err = readInvites(cmd.Context(), a, cfg.Net.Join, node.IsMember(cfg.DataDir)); err != nil {
 		return err
 	}
@@ -166,7 +168,7 @@ func runUp(cmd *cobra.Command, a *app, f *upFlags) error {
 		cfg.Log.Leaf = &f.leaf
 	}
 	if !cfg.Work.NoWork {
-		enterScope(cmd.Context(), cfg.DataDir)
+		workcmd.EnterScope(cmd.Context(), cfg.DataDir, keeperOf(cfg.DataDir))
 	}
 	noCores()
 	if cfg.Work.Powers.User != nil || cfg.DBPath != "" && runtime.GOOS == "linux" {
@@ -234,7 +236,7 @@ func (f *upFlags) config(a *app) (node.Config, error) {
 	}
 	cfg.Work.WorkerID, cfg.Work.Tags, cfg.Work.Declared, cfg.Version = labmesh.WorkerID(f.worker), f.tags, f.declared, version()
 	var err error
-	if cfg.Work.Powers, err = f.powers.parse(); err != nil {
+	if cfg.Work.Powers, err = f.powers.Parse(); err != nil {
 		return cfg, err
 	}
 	if cfg.Work.Resources, err = counts("resource", f.counted); err != nil {

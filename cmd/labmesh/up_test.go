@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/labmesh/labmesh/cmd/internal/cli"
 	"github.com/labmesh/labmesh/internal/must"
 )
 
@@ -37,7 +38,7 @@ func TestDevicesAreDeclaredByFlagEnvironmentAndFile(t *testing.T) {
 		}
 		declared, _ := cmd.Flags().Lookup("declare").Value.(*declaredFlag)
 		if err == nil {
-			err = flagsFromEnv(cmd, lookup)
+			err = cli.FlagsFromEnv(cmd, lookup)
 		}
 		if err == nil && len(c.args) > 0 && c.args[0] == "--config" {
 			err = flagsFromFile(cmd, file)

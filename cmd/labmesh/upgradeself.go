@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/cmd/internal/cli"
 	"github.com/labmesh/labmesh/node"
 )
 
@@ -34,7 +35,7 @@ var errRestart = errors.New("restart into the binary on disk")
 
 // startLine is the arguments of this process with NUL between them, copied before [hideSecrets] blanks any.
 var startLine = func() string {
-	if handed, _ := base64.StdEncoding.DecodeString(os.Getenv(handedEnv)); len(handed) > 0 {
+	if handed, _ := base64.StdEncoding.DecodeString(os.Getenv(cli.HandedEnv)); len(handed) > 0 {
 		return string(handed)
 	}
 	return strings.Join(os.Args, "\x00")
@@ -97,7 +98,7 @@ func (p *nodeProgram) Replaced() bool {
 
 // Check has the binary on disk read the flags, the environment and the config file of this node.
 func (p *nodeProgram) Check(ctx context.Context) (string, error) {
-	shown, env := handOver(append(slices.Clone(p.args), "--"+preflightFlag), os.Environ())
+	shown, env := cli.HandOver(append(slices.Clone(p.args), "--"+preflightFlag), os.Environ())
 	var said bytes.Buffer
 	cmd := exec.CommandContext(ctx, p.path, shown[1:]...)
 	cmd.Env, cmd.Stderr, cmd.WaitDelay = env, &said, time.Second
@@ -121,7 +122,7 @@ func (p *nodeProgram) Restart() { p.stop(errRestart) }
 
 // exec replaces this process by the binary on disk. The process id stays, so systemd and a shell notice nothing.
 func (p *nodeProgram) exec() error {
-	shown, env := handOver(p.args, os.Environ())
+	shown, env := cli.HandOver(p.args, os.Environ())
 	return fmt.Errorf("restart as %s: %w", p.path, syscall.Exec(p.path, shown, env))
 }
 
