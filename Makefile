@@ -40,7 +40,7 @@ CHAOS ?= -bench . -chaos.long
 SEEDS ?= 2000
 FIRST ?= 1
 
-.PHONY: help build install uninstall packages test-packages fmt vet check needs test test-all test-gpu test-browser pictures test-python short race sim fuzz bench bench-engine chaos demo lab clean
+.PHONY: help build install uninstall packages test-packages fmt vet check needs test test-all test-gpu test-browser pictures test-python test-workflows short race sim fuzz bench bench-engine chaos demo lab clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
@@ -77,6 +77,8 @@ check: fmt vet ## gofmt and go vet, and staticcheck, golangci-lint and govulnche
 	@scripts/check-with staticcheck   honnef.co/go/tools/cmd/staticcheck@$(STATICCHECK_VERSION) ./...
 	@scripts/check-with golangci-lint github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION) run ./...
 	@scripts/check-with govulncheck   golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK_VERSION) ./...
+
+test-workflows: ## the jobs in examples/ci against the schemas of their build servers
 	@scripts/check-workflows
 
 needs:
