@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"net/http/httptest"
 	"testing"
-	"time"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/api"
@@ -43,11 +42,7 @@ func BenchmarkAuthenticate(b *testing.B) {
 		}
 	}
 	caller := must.Get(svc.Authenticate(key))(b)
-	token, err := svc.MintToken(b.Context(), caller, "")
-	for end := time.Now().Add(10 * time.Second); err != nil && time.Now().Before(end); token, err = svc.MintToken(b.Context(), caller, "") {
-		time.Sleep(10 * time.Millisecond) // the leader has not drawn the first key yet
-	}
-	must.Do(b, err)
+	token := must.Get(svc.MintToken(b.Context(), caller, ""))(b)
 	for name, credential := range map[string]string{"key": key, "token": token.Token, "wrong-key": key[:len(key)-2] + "xx", "wrong-token": token.Token[:len(token.Token)-2] + "xx"} {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()

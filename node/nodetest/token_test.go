@@ -32,14 +32,22 @@ func key(t *testing.T, m *nodetest.Mesh, i int, r api.KeyRequest) (text string, 
 }
 
 // token makes a token through node i.
-func token(t *testing.T, m *nodetest.Mesh, i int, c httpapi.Caller, worker labmesh.WorkerID) (out api.TokenReply) {
+func token(t *testing.T, m *nodetest.Mesh, i int, c httpapi.Caller, worker labmesh.WorkerID) api.TokenReply {
 	t.Helper()
-	m.Wait(t, time.Minute, "a token", func() bool {
-		var err error
-		out, err = m.Nodes[i].Service().MintToken(t.Context(), c, worker)
-		return err == nil
+	return must.Get(m.Nodes[i].Service().MintToken(t.Context(), c, worker))(t)
+}
+
+// TestALoginInTheFirstMomentOfAMesh succeeds, although the node answers before the mesh has a key for tokens.
+func TestALoginInTheFirstMomentOfAMesh(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := nodetest.Start(t, 1, nil)
+		_, c := key(t, m, 0, api.KeyRequest{Role: labmesh.RoleObserver})
+		session := must.Get(m.Nodes[0].Service().MintSession(t.Context(), c))(t)
+		if got, err := m.Nodes[0].Service().Authenticate(session.Token); err != nil || !got.Session {
+			t.Errorf("%+v, %v", got, err)
+		}
 	})
-	return out
 }
 
 func TestTokensHoldOnEveryNodeAndOutliveLeaders(t *testing.T) {

@@ -15,10 +15,11 @@ import (
 	"github.com/labmesh/labmesh/state"
 )
 
-// How often a leader looks whether a key for tokens is due.
 const (
-	tokenKeysEvery = time.Minute
-	tokenKeysSoon  = time.Second // while there is none
+	tokenKeysEvery = time.Minute     // a leader looks this often whether a key for tokens is due
+	tokenKeysSoon  = time.Second     // and at least this often while it cannot make one
+	signerWait     = 3 * time.Second // a request for a token waits this long for the first key of a new mesh
+	signerEvery    = 50 * time.Millisecond
 )
 
 // openedMax bounds the token keys that are remembered opened; there are two or three.
@@ -77,37 +78,56 @@ func (s *Keys) bearer(token string, now time.Time) (httpapi.Caller, error) {
 }
 
 // MintToken makes a token that stands for the key of the caller, or for a worker.
-func (s *Keys) MintToken(_ context.Context, by httpapi.Caller, worker labmesh.WorkerID) (api.TokenReply, error) {
+func (s *Keys) MintToken(ctx context.Context, by httpapi.Caller, worker labmesh.WorkerID) (api.TokenReply, error) {
 	t := security.Token{Subject: by.ID, Role: by.Role}
 	if worker != "" {
 		t.Subject, t.Worker, t.Role = string(worker), worker, labmesh.RoleWorker
 	}
-	return s.mint(by, t, security.TokenTTL)
+	return s.mint(ctx, by, t, security.TokenTTL)
 }
 
 // MintSession makes a token by which a browser stands for the key of the caller.
-func (s *Keys) MintSession(_ context.Context, by httpapi.Caller) (api.TokenReply, error) {
-	return s.mint(by, security.Token{Subject: security.SessionSubject, Role: by.Role}, security.SessionTTL)
+func (s *Keys) MintSession(ctx context.Context, by httpapi.Caller) (api.TokenReply, error) {
+	return s.mint(ctx, by, security.Token{Subject: security.SessionSubject, Role: by.Role}, security.SessionTTL)
+}
+
+// signer is the key that signs tokens now, with its secret. Unavailable says that there is none yet.
+func (s *Keys) signer() (*labmesh.TokenKey, []byte, error) {
+	view := s.log.View()
+	if need := labmesh.LevelOf(labmesh.PutTokenKey{}); view.Level() < need {
+		return nil, nil, labmesh.Refuse(labmesh.Unavailable, "the mesh makes no tokens before all of its nodes know feature level %d: upgrade them; API keys do", need)
+	}
+	signer, ok := security.SigningKey(tokenKeys(view), time.Now())
+	if !ok {
+		return nil, nil, labmesh.Refuse(labmesh.Unavailable, "the mesh has no key for tokens yet: try again in a moment")
+	}
+	secret, err := s.opened.secret(signer, s.vault)
+	return signer, secret, err
+}
+
+// awaitSigner waits a little for [Keys.signer]: a node answers before its new mesh has a key, and a login link is good only once.
+func (s *Keys) awaitSigner(ctx context.Context) (*labmesh.TokenKey, []byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, signerWait)
+	defer cancel()
+	for {
+		signer, secret, err := s.signer()
+		if labmesh.ReasonOf(err) != labmesh.Unavailable || !sleep.For(ctx, signerEvery) {
+			return signer, secret, err
+		}
+	}
 }
 
 // mint signs a token that was made with the key of the caller.
-func (s *Keys) mint(by httpapi.Caller, t security.Token, ttl time.Duration) (api.TokenReply, error) {
-	view, now := s.log.View(), time.Now()
-	key, ok := view.Access.Key(by.ID)
-	if !ok {
-		return api.TokenReply{}, labmesh.Refuse(labmesh.Denied, "there is no key %s", by.ID)
-	}
-	if need := labmesh.LevelOf(labmesh.PutTokenKey{}); view.Level() < need {
-		return api.TokenReply{}, labmesh.Refuse(labmesh.Unavailable, "the mesh makes no tokens before all of its nodes know feature level %d: upgrade them; API keys do", need)
-	}
-	signer, ok := security.SigningKey(tokenKeys(view), now)
-	if !ok {
-		return api.TokenReply{}, labmesh.Refuse(labmesh.Unavailable, "the mesh has no key for tokens yet: try again in a moment")
-	}
-	secret, err := s.opened.secret(signer, s.vault)
+func (s *Keys) mint(ctx context.Context, by httpapi.Caller, t security.Token, ttl time.Duration) (api.TokenReply, error) {
+	signer, secret, err := s.awaitSigner(ctx)
 	if err != nil {
 		return api.TokenReply{}, err
 	}
+	key, ok := s.log.View().Access.Key(by.ID)
+	if !ok {
+		return api.TokenReply{}, labmesh.Refuse(labmesh.Denied, "there is no key %s", by.ID)
+	}
+	now := time.Now()
 	t.Key, t.Project, t.Issued, t.Expires = by.ID, by.Project, now, now.Add(ttl)
 	if signer.Until.Before(t.Expires) {
 		t.Expires = signer.Until
@@ -126,15 +146,18 @@ func tokenKeys(view state.View) []*labmesh.TokenKey { return slices.Collect(view
 
 // KeepTokenKeys sees to it, on the leader, that there is always a key by which tokens are signed.
 func (s *Keys) KeepTokenKeys(ctx context.Context) error {
-	for wait := time.Duration(0); sleep.For(ctx, wait); {
-		wait = tokenKeysEvery
-		if err := s.tendTokenKeys(ctx); err != nil && ctx.Err() == nil {
-			if wait = tokenKeysSoon; labmesh.ReasonOf(err) != labmesh.Unavailable {
-				return err
-			}
+	for {
+		changed, wait := s.log.Changed(), tokenKeysSoon // a change may be the feature level or the seal key that it lacks
+		switch err := s.tendTokenKeys(ctx); {
+		case err == nil:
+			changed, wait = nil, tokenKeysEvery
+		case ctx.Err() == nil && labmesh.ReasonOf(err) != labmesh.Unavailable:
+			return err
+		}
+		if !sleep.Until(ctx, changed, wait) {
+			return nil
 		}
 	}
-	return nil
 }
 
 // tendTokenKeys makes a key for tokens if one is due. Unavailable says that it cannot be made yet.
