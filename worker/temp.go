@@ -202,7 +202,7 @@ func clearForsaken(place string) {
 			continue
 		}
 		if lock, err := lockOwn(dir, portable.Exclusive); err == nil { // no node uses it
-			_ = os.RemoveAll(dir) // the next one tries again
+			_ = removeMarkLast(dir) // the next one tries again
 			lock.Close()
 		}
 	}
@@ -220,9 +220,24 @@ func ClearTemp(at string) {
 		return
 	}
 	if lock, err := lockOwn(dir, portable.Exclusive); err == nil {
-		_ = os.RemoveAll(dir) // the next node on this machine tries again
+		_ = removeMarkLast(dir) // the next node on this machine tries again
 		lock.Close()
 	}
+}
+
+// removeMarkLast removes a directory. Its link [tempOf] goes last: if the removal fails or its process is killed, the
+// next node finds the rest by that link.
+func removeMarkLast(dir string) error {
+	entries, _ := os.ReadDir(dir) // RemoveAll says why it cannot be read
+	for _, e := range entries {
+		if e.Name() == tempOf {
+			continue
+		}
+		if err := os.RemoveAll(filepath.Join(dir, e.Name())); err != nil {
+			return err
+		}
+	}
+	return os.RemoveAll(dir)
 }
 
 // add makes a directory for temporary files, which a link in an attempt's directory leads to.
@@ -268,7 +283,7 @@ func removeTemp(logger *slog.Logger, dirs ...string) {
 		if dir == "" {
 			continue
 		}
-		if err := os.RemoveAll(dir); err != nil {
+		if err := removeMarkLast(dir); err != nil {
 			logger.Warn("temporary files not removed", "dir", dir, "err", err)
 		}
 	}

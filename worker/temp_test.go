@@ -3,7 +3,10 @@ package worker
 import (
 	"os"
 	"path/filepath"
+	"runtime"
+	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -107,5 +110,25 @@ func TestWhatADeletedNodeLeftIsRemoved(t *testing.T) {
 		if got := there(dirs[name].dir); got != want {
 			t.Errorf("%s: there: %v, want %v", name, got, want)
 		}
+	}
+}
+
+// TestTheMarkOfTemporaryFilesGoesLast, so that a removal that is cut short leaves nothing that no node would find.
+func TestTheMarkOfTemporaryFilesGoesLast(t *testing.T) {
+	t.Parallel()
+	at := filepath.Join(t.TempDir(), "t")
+	got := must.Get(openTemp(at, t.TempDir(), []string{shortPlace(t)}, nil, func(string) bool { return false }))(t)
+	must.Do(t, got.close())
+	for i := range 1000 {
+		must.Do(t, os.Mkdir(filepath.Join(got.dir, strconv.Itoa(i)), 0o700))
+	}
+	var clearing sync.WaitGroup
+	defer clearing.Wait()
+	clearing.Go(func() { ClearTemp(at) })
+	for end := time.Now().Add(time.Minute); there(filepath.Join(got.dir, tempOf)) && time.Now().Before(end); {
+		runtime.Gosched()
+	}
+	if left, _ := os.ReadDir(got.dir); len(left) > 0 {
+		t.Errorf("%d entries are left", len(left))
 	}
 }
