@@ -5,8 +5,6 @@ import (
 	"regexp/syntax"
 	"slices"
 	"strings"
-
-	"github.com/expr-lang/expr/ast"
 )
 
 // patternsMax bounds how many characters all patterns of an expression compare a text with at a time.
@@ -19,28 +17,28 @@ type compiler struct {
 }
 
 // part makes a truth, number, text or words of a part of an expression.
-func (c *compiler) part(n ast.Node) (any, error) {
+func (c *compiler) part(n node) (any, error) {
 	switch n := n.(type) {
-	case *ast.BoolNode:
-		return truth(func(facts) bool { return n.Value }), nil
-	case *ast.IntegerNode:
-		v := float64(n.Value)
-		return number(func(facts) float64 { return v }), nil
-	case *ast.FloatNode:
-		return number(func(facts) float64 { return n.Value }), nil
-	case *ast.StringNode:
-		return text(func(facts) string { return n.Value }), nil
-	case *ast.IdentifierNode, *ast.MemberNode:
+	case literalNode:
+		switch v := n.value.(type) {
+		case bool:
+			return truth(func(facts) bool { return v }), nil
+		case float64:
+			return number(func(facts) float64 { return v }), nil
+		case string:
+			return text(func(facts) string { return v }), nil
+		}
+	case wordNode, memberNode:
 		return c.name(n)
-	case *ast.UnaryNode:
+	case unaryNode:
 		return c.unary(n)
-	case *ast.BinaryNode:
+	case binaryNode:
 		return c.binary(n)
 	}
-	return nil, fault(n, "%.60s cannot be used: there are names, texts, numbers, and, or, not, ==, !=, <, <=, >, >=, in, matches, contains, startsWith, endsWith, +, -, * and /", n)
+	return nil, fault(n, unusable, n)
 }
 
-func (c *compiler) name(n ast.Node) (any, error) {
+func (c *compiler) name(n node) (any, error) {
 	path, ok := pathOf(n)
 	if !ok {
 		return nil, fault(n, "%.60s is no name", n)
@@ -60,64 +58,64 @@ func (c *compiler) name(n ast.Node) (any, error) {
 }
 
 // first is where a name begins.
-func first(n ast.Node) ast.Node {
+func first(n node) node {
 	for {
-		m, ok := n.(*ast.MemberNode)
+		m, ok := n.(memberNode)
 		if !ok {
 			return n
 		}
-		n = m.Node
+		n = m.of
 	}
 }
 
 // pathOf is a name with its dots: tag.site, also for tag["site"].
-func pathOf(n ast.Node) (string, bool) {
+func pathOf(n node) (string, bool) {
 	switch n := n.(type) {
-	case *ast.IdentifierNode:
-		return n.Value, true
-	case *ast.MemberNode:
-		of, ok := pathOf(n.Node)
-		key, isText := n.Property.(*ast.StringNode)
-		if ok && isText && !n.Optional {
-			return of + "." + key.Value, true
+	case wordNode:
+		return n.word, true
+	case memberNode:
+		of, ok := pathOf(n.of)
+		key, isText := valueOf[string](n.key)
+		if ok && isText {
+			return of + "." + key, true
 		}
 	}
 	return "", false
 }
 
-func (c *compiler) unary(n *ast.UnaryNode) (any, error) {
-	part, err := c.part(n.Node)
+func (c *compiler) unary(n unaryNode) (any, error) {
+	part, err := c.part(n.of)
 	if err != nil {
 		return nil, err
 	}
-	switch not := n.Operator == "not" || n.Operator == "!"; of := part.(type) {
+	switch not := n.operator == "not" || n.operator == "!"; of := part.(type) {
 	case truth:
 		if not {
 			return truth(func(f facts) bool { return !of(f) }), nil
 		}
 	case number:
-		if n.Operator == "-" {
+		if n.operator == "-" {
 			return number(func(f facts) float64 { return -of(f) }), nil
 		}
-		if n.Operator == "+" {
+		if n.operator == "+" {
 			return of, nil
 		}
 	}
-	return nil, fault(n, "%s stands before %s, which is %s: parentheses say what it belongs to, as in not (os == \"linux\")", n.Operator, n.Node, kind(part))
+	return nil, fault(n, "%s stands before %s, which is %s: parentheses say what it belongs to, as in not (os == \"linux\")", n.operator, n.of, kind(part))
 }
 
-func (c *compiler) binary(n *ast.BinaryNode) (any, error) {
+func (c *compiler) binary(n binaryNode) (any, error) {
 	if e := dashed(n); e != nil {
 		return nil, e
 	}
-	left, err := c.part(n.Left)
+	left, err := c.part(n.left)
 	if err != nil {
 		return nil, err
 	}
-	if list, ok := n.Right.(*ast.ArrayNode); ok && n.Operator == "in" {
+	if list, ok := n.right.(listNode); ok && n.operator == "in" {
 		return c.among(n, left, list)
 	}
-	right, err := c.part(n.Right)
+	right, err := c.part(n.right)
 	if err != nil {
 		return nil, err
 	}
@@ -125,23 +123,23 @@ func (c *compiler) binary(n *ast.BinaryNode) (any, error) {
 	switch a := left.(type) {
 	case truth:
 		if b, ok := right.(truth); ok {
-			made = ofTruths(n.Operator, a, b)
+			made = ofTruths(n.operator, a, b)
 		}
 	case number:
 		if b, ok := right.(number); ok {
-			made = ofNumbers(n.Operator, a, b)
+			made = ofNumbers(n.operator, a, b)
 		}
 	case text:
-		if b, ok := right.(words); ok && n.Operator == "in" {
+		if b, ok := right.(words); ok && n.operator == "in" {
 			made = truth(func(f facts) bool { return b.has(f, a(f)) })
-		} else if b, ok := right.(text); ok && n.Operator == "matches" {
+		} else if b, ok := right.(text); ok && n.operator == "matches" {
 			return c.matches(n, a)
 		} else if ok {
-			made = ofTexts(n.Operator, a, b)
+			made = ofTexts(n.operator, a, b)
 		}
 	}
 	if made == nil {
-		return nil, fault(n, "%s does not go with %s, which is %s, and %s, which is %s%s", n.Operator, n.Left, kind(left), n.Right, kind(right), quoteHint(left, right))
+		return nil, fault(n, "%s does not go with %s, which is %s, and %s, which is %s%s", n.operator, n.left, kind(left), n.right, kind(right), quoteHint(left, right))
 	}
 	return made, nil
 }
@@ -156,15 +154,15 @@ func quoteHint(left, right any) string {
 }
 
 // dashed finds names after a dot that have a dash, which would be a minus.
-func dashed(n *ast.BinaryNode) *Error {
-	of, isMember := n.Left.(*ast.MemberNode)
-	rest, isName := n.Right.(*ast.IdentifierNode)
-	if n.Operator != "-" || !isMember || !isName || find(rest.Value) != nil {
+func dashed(n binaryNode) *Error {
+	of, isMember := n.left.(memberNode)
+	rest, isName := n.right.(wordNode)
+	if n.operator != "-" || !isMember || !isName || find(rest.word) != nil {
 		return nil
 	}
 	path, _ := pathOf(of)
 	head, key, _ := strings.Cut(path, ".")
-	return fault(n, "the - is a minus: write %s[%q]", head, key+"-"+rest.Value)
+	return fault(n, "the - is a minus: write %s[%q]", head, key+"-"+rest.word)
 }
 
 func ofTruths(operator string, a, b truth) any {
@@ -224,48 +222,45 @@ func ofTexts(operator string, a, b text) any {
 }
 
 // among makes a truth of x in ["a", "b"].
-func (c *compiler) among(n *ast.BinaryNode, left any, list *ast.ArrayNode) (any, error) {
+func (c *compiler) among(n binaryNode, left any, list listNode) (any, error) {
 	var texts []string
 	var numbers []float64
-	for _, item := range list.Nodes {
-		switch v := item.(type) {
-		case *ast.StringNode:
-			texts = append(texts, v.Value)
-		case *ast.IntegerNode:
-			numbers = append(numbers, float64(v.Value))
-		case *ast.FloatNode:
-			numbers = append(numbers, v.Value)
+	for _, item := range list.items {
+		if v, ok := valueOf[string](item); ok {
+			texts = append(texts, v)
+		} else if v, ok := valueOf[float64](item); ok {
+			numbers = append(numbers, v)
 		}
 	}
-	if a, ok := left.(text); ok && len(texts) == len(list.Nodes) {
+	if a, ok := left.(text); ok && len(texts) == len(list.items) {
 		return truth(func(f facts) bool { return slices.Contains(texts, a(f)) }), nil
 	}
-	if a, ok := left.(number); ok && len(numbers) == len(list.Nodes) {
+	if a, ok := left.(number); ok && len(numbers) == len(list.items) {
 		return truth(func(f facts) bool { return slices.Contains(numbers, a(f)) }), nil
 	}
-	return nil, fault(n, "%s is %s, and must be in a list of the same: [\"a\", \"b\"] or [1, 2]", n.Left, kind(left))
+	return nil, fault(n, "%s is %s, and must be in a list of the same: [\"a\", \"b\"] or [1, 2]", n.left, kind(left))
 }
 
 // matches makes a truth of a text that a pattern is to be found in.
-func (c *compiler) matches(n *ast.BinaryNode, a text) (any, error) {
-	pattern, ok := n.Right.(*ast.StringNode)
+func (c *compiler) matches(n binaryNode, a text) (any, error) {
+	pattern, ok := valueOf[string](n.right)
 	if !ok {
-		return nil, fault(n, "a pattern is a text in quotes, and %s is none", n.Right)
+		return nil, fault(n, "a pattern is a text in quotes, and %s is none", n.right)
 	}
-	size := len(pattern.Value)
-	if strings.Contains(pattern.Value, "{") { // it may repeat parts
-		tree, err := syntax.Parse(pattern.Value, syntax.Perl)
+	size := len(pattern)
+	if strings.Contains(pattern, "{") { // it may repeat parts
+		tree, err := syntax.Parse(pattern, syntax.Perl)
 		if err != nil {
-			return nil, fault(pattern, "%v", err)
+			return nil, fault(n.right, "%v", err)
 		}
 		size = sizeOf(tree)
 	}
 	if c.patterns += size; c.patterns > patternsMax {
-		return nil, fault(pattern, "its patterns are too large together: they come to %d characters, with repeats, and %d are allowed", c.patterns, patternsMax)
+		return nil, fault(n.right, "its patterns are too large together: they come to %d characters, with repeats, and %d are allowed", c.patterns, patternsMax)
 	}
-	re, err := regexp.Compile(pattern.Value)
+	re, err := regexp.Compile(pattern)
 	if err != nil {
-		return nil, fault(pattern, "%v", err)
+		return nil, fault(n.right, "%v", err)
 	}
 	return truth(func(f facts) bool { return re.MatchString(a(f)) }), nil
 }

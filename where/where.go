@@ -7,12 +7,7 @@
 package where
 
 import (
-	"errors"
 	"fmt"
-
-	"github.com/expr-lang/expr/ast"
-	"github.com/expr-lang/expr/file"
-	"github.com/expr-lang/expr/parser"
 
 	"github.com/labmesh/labmesh"
 )
@@ -28,7 +23,7 @@ type Expression struct {
 
 // term is a part of an expression: all parts must hold.
 type term struct {
-	node   ast.Node // for its text
+	node   node // for its text
 	holds  truth
 	asks   []asked
 	device bool
@@ -43,8 +38,8 @@ type Error struct {
 
 func (e *Error) Error() string { return fmt.Sprintf("at character %d: %s", e.At, e.Message) }
 
-func fault(n ast.Node, format string, args ...any) *Error {
-	return &Error{At: n.Location().From + 1, Message: fmt.Sprintf(format, args...)}
+func fault(n node, format string, args ...any) *Error {
+	return &Error{At: n.character(), Message: fmt.Sprintf(format, args...)}
 }
 
 // Compile reads an expression. The error is an [*Error].
@@ -52,12 +47,16 @@ func Compile(text string) (*Expression, error) {
 	if len(text) > BytesMax {
 		return nil, &Error{At: BytesMax, Message: fmt.Sprintf("it has %d bytes; at most %d are allowed", len(text), BytesMax)}
 	}
-	tree, err := parser.Parse(text)
+	tree, err := parse(text)
 	if err != nil {
-		return nil, unread(err)
+		return nil, err
 	}
+	return compile(tree)
+}
+
+func compile(tree node) (*Expression, error) {
 	e, c := &Expression{}, compiler{}
-	for _, n := range and(tree.Node, nil) {
+	for _, n := range and(tree, nil) {
 		c.asks = nil
 		made, err := c.part(n)
 		if err != nil {
@@ -77,29 +76,11 @@ func Compile(text string) (*Expression, error) {
 }
 
 // and lists the parts of an expression that must all hold.
-func and(n ast.Node, terms []ast.Node) []ast.Node {
-	if b, ok := n.(*ast.BinaryNode); ok && (b.Operator == "and" || b.Operator == "&&") {
-		return and(b.Right, and(b.Left, terms))
+func and(n node, terms []node) []node {
+	if b, ok := n.(binaryNode); ok && (b.operator == "and" || b.operator == "&&") {
+		return and(b.right, and(b.left, terms))
 	}
 	return append(terms, n)
-}
-
-// unread is why the parser could not read a text.
-func unread(err error) *Error {
-	var e *file.Error
-	if !errors.As(err, &e) {
-		return &Error{At: 1, Message: err.Error()}
-	}
-	message := e.Message
-	switch message {
-	case `unexpected token Operator("=")`:
-		message = "= compares nothing: write =="
-	case "unexpected token EOF", "unexpected end of expression":
-		message = "it ends too early"
-	case `unexpected token Identifier("AND")`, `unexpected token Identifier("OR")`, `unexpected token Identifier("IN")`:
-		message += ": write and, or and in with small letters"
-	}
-	return &Error{At: e.From + 1, Message: message}
 }
 
 // Holds reports whether the expression holds of a worker. What it asks of a GPU must hold of a single one that answers.

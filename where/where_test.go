@@ -113,7 +113,7 @@ func TestWhatIsNoExpression(t *testing.T) {
 		`let x = hostname + hostname; x==x`:   "cannot be used",
 		`hostname + hostname == "aa"`:         "+ does not go with hostname",
 		`2 ** 9999 > 1`:                       "** does not go with 2",
-		`os ?? "a" == "a"`:                    "cannot be mixed",
+		`os ?? "a" == "a"`:                    "?? does not go with os",
 		`gpu.name[0] == "a"`:                  "gpu.name[0] is no name",
 		`gpu == 1`:                            "there is no gpu",
 		strings.Repeat("(", where.BytesMax):   "ends too early",
