@@ -22,7 +22,7 @@ func clean(text string) string {
 // cost is how many bytes a character takes in HTML at most.
 func cost(r rune) int {
 	switch r {
-	case '<', '>', '&', '"', '\'', '+':
+	case '<', '>', '&', '"', '\'':
 		return len("&#34;")
 	}
 	return utf8.RuneLen(r)

@@ -1,11 +1,7 @@
 package report
 
 import (
-	_ "embed"
-	"html/template"
 	"strings"
-
-	"github.com/dustin/go-humanize/english"
 
 	"github.com/labmesh/labmesh"
 )
@@ -33,20 +29,6 @@ type size struct {
 	names         int // of tests that show the same
 }
 
-//go:embed report.html
-var source string
-
-// The parts are HTML, which is Markdown too. In it a block of HTML ends at the first empty line: texts of several lines are in <pre>, which does not.
-var parts = template.Must(template.New("").Parse(source))
-
-func part(name string, data any) string {
-	var b strings.Builder
-	if err := parts.ExecuteTemplate(&b, name, data); err != nil {
-		panic(err) // the templates are part of the program
-	}
-	return b.String()
-}
-
 // Markdown is the run for a build server, a comment or an issue.
 func (r *Run) Markdown() string {
 	head := "### " + r.Verdict() + "\n\n"
@@ -55,13 +37,11 @@ func (r *Run) Markdown() string {
 
 // Page is the run as one file that needs no other.
 func (r *Run) Page() []byte {
-	frame := part("page", map[string]any{"Verdict": r.Verdict(), "OK": r.OK})
-	body := r.body(size{all: PageMax - len(frame), lines: 400, detail: 32 << 10, names: 2000})
-	top, end, _ := strings.Cut(frame, "\n</body>")
-	return []byte(top + body + "\n</body>" + end)
+	top := pageTop(r.Verdict(), r.OK)
+	return []byte(top + r.body(size{all: PageMax - len(top) - len(pageEnd), lines: 400, detail: 32 << 10, names: 2000}) + pageEnd)
 }
 
-// shown is a fault as the templates have it.
+// shown is a fault cut to its size.
 type shown struct {
 	Name, Reason, Message string
 	Verdict               labmesh.TestVerdict
@@ -92,18 +72,18 @@ func (f *fault) shown(s size) shown {
 
 // body is all but the verdict. Each failure has a line as long as half of the room lasts, and the first have all that they say.
 func (r *Run) body(s size) string {
-	about := part("about", map[string]string{"Name": line(r.Name, nameMax), "Numbers": line(r.Numbers, reasonMax), "Text": excerpt(r.Text, true, textLinesMax, textMax)})
+	about := aboutHTML(line(r.Name, nameMax), line(r.Numbers, reasonMax), excerpt(r.Text, true, textLinesMax, textMax))
 	slowest, slower := r.slowest()
-	times := part("times", map[string]any{"Noun": r.noun(), "Slowest": slowest, "Slower": slower, "Flaky": r.flaky()})
+	times := flakyHTML(r.flaky()) + slowerHTML(slower) + slowestHTML(r.noun(), slowest)
 	room := s.all - len(about) - len(times) - leftMax
 
 	faults := r.faults()
 	var list []string
 	used := 0
 	for i := range faults {
-		text := part("line", faults[i].shown(size{}))
+		text := faults[i].shown(size{}).lineHTML()
 		if i == 0 || faults[i].mark != faults[i-1].mark {
-			used += len(part("mark", faults[i].mark))
+			used += len(markHTML(faults[i].mark))
 		}
 		if used += len(text); used > room/2 {
 			break
@@ -111,7 +91,7 @@ func (r *Run) body(s size) string {
 		list = append(list, text)
 	}
 	for i := range list {
-		whole := part("fault", faults[i].shown(s))
+		whole := faults[i].shown(s).wholeHTML()
 		if used += len(whole) - len(list[i]); used > room {
 			break
 		}
@@ -121,7 +101,7 @@ func (r *Run) body(s size) string {
 	b.WriteString(about)
 	for i, text := range list {
 		if i == 0 || faults[i].mark != faults[i-1].mark {
-			b.WriteString(part("mark", faults[i].mark))
+			b.WriteString(markHTML(faults[i].mark))
 		}
 		b.WriteString(text)
 	}
@@ -130,23 +110,20 @@ func (r *Run) body(s size) string {
 		left += len(f.Cases)
 	}
 	if left > 0 {
-		b.WriteString(part("left", map[string]any{"Tests": english.Plural(left, "more failure", ""), "More": line(r.More, reasonMax)}))
+		b.WriteString(leftHTML(left, line(r.More, reasonMax)))
 	}
 	b.WriteString(times)
 	return b.String()
 }
 
 // flaky are tests that passed after they had failed.
-func (r *Run) flaky() (out struct {
-	Names []string
-	More  int
-}) {
+func (r *Run) flaky() (names []string, more int) {
 	for i := range r.Results {
-		if res := &r.Results[i]; res.Flaky && len(out.Names) < flakyMax {
-			out.Names = append(out.Names, line(res.Case.ID, nameMax))
+		if res := &r.Results[i]; res.Flaky && len(names) < flakyMax {
+			names = append(names, line(res.Case.ID, nameMax))
 		} else if res.Flaky {
-			out.More++
+			more++
 		}
 	}
-	return out
+	return names, more
 }
