@@ -7,8 +7,10 @@ import (
 	"io"
 	"path/filepath"
 	"strings"
+	"sync"
 
-	"gonum.org/v1/plot"
+	"codeberg.org/go-fonts/liberation/liberationsansregular"
+	"golang.org/x/image/font/opentype"
 	"gonum.org/v1/plot/font"
 	"gonum.org/v1/plot/text"
 	"gonum.org/v1/plot/vg"
@@ -50,7 +52,7 @@ func FormatOf(file string) (Format, error) {
 const (
 	width      = 24 * vg.Centimeter
 	panel      = 8 * vg.Centimeter // height of one plot
-	low        = 5.5 * vg.Centimeter
+	low        = 6 * vg.Centimeter
 	lineHeight = 3.6 * vg.Millimeter // of a legend
 	heading    = 9 * vg.Millimeter
 	margin     = 5 * vg.Millimeter
@@ -104,26 +106,24 @@ func (s sheet) write(w io.Writer) error {
 	return nil
 }
 
-// newPlot is an empty plot in the style of the house.
-func newPlot() *plot.Plot {
-	p := plot.New()
-	for _, s := range []*text.Style{&p.Title.TextStyle, &p.X.Label.TextStyle, &p.Y.Label.TextStyle, &p.X.Tick.Label, &p.Y.Tick.Label, &p.Legend.TextStyle} {
-		*s = style(9)
-	}
-	p.Title.TextStyle = style(10)
-	p.X.Tick.Label.XAlign, p.X.Tick.Label.YAlign = draw.XCenter, draw.YTop
-	p.Y.Tick.Label.XAlign, p.Y.Tick.Label.YAlign = draw.XRight, draw.YCenter
-	p.X.Label.TextStyle.XAlign, p.Y.Label.TextStyle.XAlign = draw.XCenter, draw.XCenter
-	p.Title.TextStyle.XAlign, p.Title.TextStyle.YAlign = draw.XCenter, draw.YTop
-	p.Title.Padding = 2 * vg.Millimeter
-	return p
+// row is the cell of a height that begins so far below the top of the sheet.
+func (s sheet) row(below, height vg.Length) draw.Canvas {
+	return draw.Crop(s.Canvas, 0, 0, s.Size().Y-below-height, -below)
 }
 
-func style(points vg.Length) text.Style {
-	return text.Style{
-		Color: color.Black, Font: font.Font{Typeface: "Liberation", Variant: "Sans", Size: points},
-		Handler: text.Plain{Fonts: font.DefaultCache},
+var sans = font.Font{Typeface: "Liberation", Variant: "Sans"}
+
+// fonts has the one font of all drawings. Package gonum.org/v1/plot would link twelve (decision 44).
+var fonts = sync.OnceValue(func() *font.Cache {
+	face, err := opentype.Parse(liberationsansregular.TTF)
+	if err != nil {
+		panic(err) // the font is part of the program
 	}
+	return font.NewCache(font.Collection{{Font: sans, Face: face}})
+})
+
+func style(points vg.Length, x draw.XAlignment, y draw.YAlignment) text.Style {
+	return text.Style{Color: color.Black, Font: font.From(sans, points), XAlign: x, YAlign: y, Handler: text.Plain{Fonts: fonts()}}
 }
 
 // colours that people who see colours differently tell apart (Okabe and Ito 2008).

@@ -4,9 +4,8 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 
-	"gonum.org/v1/plot"
-	"gonum.org/v1/plot/plotter"
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
 
@@ -22,45 +21,36 @@ func Curves(w io.Writer, title string, set *report.CurveSet, f Format) error {
 	if more := len(curves) - linesMax; more > 0 {
 		title, curves = fmt.Sprintf("%s (%d more are not drawn)", title, more), curves[:linesMax]
 	}
-	legend := lineHeight*vg.Length(len(curves)) + margin
-	s, err := newSheet(f, 2*panel+legend)
+	s, err := newSheet(f, 2*panel+lineHeight*vg.Length(len(curves))+margin)
 	if err != nil {
 		return err
 	}
-	latency, throughput := logPlot(curves), logPlot(curves)
-	latency.Title.Text = short(title)
-	throughput.X.Label.Text = "batch size (items)"
-	names := plot.NewLegend()
-	names.TextStyle, names.ThumbnailWidth, names.Padding = style(9), 8*vg.Millimeter, vg.Points(2)
-	names.Left, names.XOffs, names.Top = true, 12*vg.Millimeter, true
+	var latency, throughput [][]spot
+	var batches []int
 	for i, c := range curves {
-		thumb, err := addCurve(latency, i, latencies(c.Points))
-		if err == nil {
-			_, err = addCurve(throughput, i, throughputs(c.Points))
+		latency, throughput = append(latency, latencies(c.Points)), append(throughput, throughputs(c.Points))
+		for _, p := range c.Points {
+			batches = append(batches, p.Batch)
 		}
-		if err != nil {
-			return fmt.Errorf("draw %s: %w", c.Name, err)
-		}
-		names.Add(short(c.Name), thumb...)
+		legend(s.row(2*panel+lineHeight*vg.Length(i), lineHeight), i, c.Name)
 	}
-	fit(latency)
-	fit(throughput)
-	area := draw.Crop(s.Canvas, 0, -3*vg.Millimeter, legend, 0)
-	cells := plot.Align([][]*plot.Plot{{latency}, {throughput}}, draw.Tiles{Rows: 2, Cols: 1, PadY: 3 * vg.Millimeter, PadTop: 2 * vg.Millimeter, PadLeft: margin}, area)
-	latency.Draw(cells[0][0])
-	throughput.Draw(cells[1][0])
-	s.upright("latency, median of runs (ms)", cells[0][0])
-	s.upright("throughput (items/s)", cells[1][0])
-	names.Draw(draw.Crop(s.Canvas, 0, 0, 0, legend-(s.Max.Y-s.Min.Y)))
+	x := logAxis("", latency, func(s spot) (float64, float64) { return s.x, s.x })
+	x.ticks = func(_, _ float64) []tick { return sizes(batches) }
+	spread := func(s spot) (float64, float64) { return min(s.low, s.y), max(s.high, s.y) }
+	newChart(s.row(0, panel), title, x, logAxis("latency, median of runs (ms)", latency, spread)).curves(latency)
+	x.name = "batch size (items)"
+	newChart(s.row(panel, panel), "", x, logAxis("throughput (items/s)", throughput, spread)).curves(throughput)
 	return s.write(w)
 }
 
-// upright names the vertical axis of a plot. The library would take the label for
-// one in the middle of an even axis, and leave room for that.
-func (s sheet) upright(label string, cell draw.Canvas) {
-	look := style(9)
-	look.Rotation, look.XAlign, look.YAlign = math.Pi/2, draw.XCenter, draw.YTop
-	s.FillText(look, vg.Point{X: s.Min.X + vg.Millimeter, Y: cell.Center().Y}, label)
+// legend draws the look of curve number i, and its name.
+func legend(row draw.Canvas, i int, name string) {
+	const half = 4 * vg.Millimeter
+	line, dot := pen(i)
+	at := vg.Point{X: row.Min.X + leftRoom + half, Y: row.Center().Y}
+	row.StrokeLine2(line, at.X-half, at.Y, at.X+half, at.Y)
+	row.DrawGlyph(dot, at)
+	row.FillText(style(9, draw.XLeft, draw.YCenter), vg.Point{X: at.X + half + vg.Millimeter, Y: at.Y}, short(name))
 }
 
 // drawable are the curves that have points, without points that a logarithmic
@@ -83,38 +73,22 @@ func drawable(curves []report.Curve) (out []report.Curve) {
 // good reports whether v has a place on a logarithmic axis.
 func good(v float64) bool { return v > 0 && !math.IsInf(v, 0) }
 
-// logPlot is a plot with two logarithmic axes and ticks at the batch sizes of curves.
-func logPlot(curves []report.Curve) *plot.Plot {
-	p := newPlot()
-	grid := plotter.NewGrid()
-	p.Add(grid)
-	p.X.Scale, p.Y.Scale = plot.LogScale{}, plot.LogScale{}
-	marks := sizes{}
-	for _, c := range curves {
-		for _, at := range c.Points {
-			marks = append(marks, at.Batch)
-		}
+// logAxis is a logarithmic axis for the spans of all spots, with room around them: no spot lies on the frame, and no
+// axis has length zero.
+func logAxis(name string, curves [][]spot, span func(spot) (low, high float64)) axis {
+	low, high := math.Inf(1), 0.0
+	for _, s := range slices.Concat(curves...) {
+		from, to := span(s)
+		low, high = min(low, from), max(high, to)
 	}
-	if len(marks) == 0 {
-		marks = sizes{1}
+	if low > high { // there is no spot
+		low, high = 1, 1
 	}
-	p.X.Tick.Marker, p.Y.Tick.Marker = marks, decades{}
-	return p
+	room := max(1.15, math.Pow(high/low, 0.05))
+	return axis{name: name, low: low / room, high: high * room, log: true, ticks: decades}
 }
 
-// fit gives the axes room around what they show, so that no point lies on the
-// frame and no axis has length zero.
-func fit(p *plot.Plot) {
-	for _, a := range []*plot.Axis{&p.X, &p.Y} {
-		if a.Min > a.Max { // nothing was drawn
-			a.Min, a.Max = 1, 1
-		}
-		room := max(1.15, math.Pow(a.Max/a.Min, 0.05))
-		a.Min, a.Max = a.Min/room, a.Max*room
-	}
-}
-
-// range of a curve at one batch size.
+// spot is a curve at one batch size, with its range.
 type spot struct{ x, y, low, high float64 }
 
 func latencies(points []report.Size) (out []spot) {
@@ -133,32 +107,21 @@ func throughputs(points []report.Size) (out []spot) {
 	return out
 }
 
-// spots are points with their spread, as the library wants them.
-type spots struct {
-	plotter.XYs
-	plotter.YErrors
-}
-
-// addCurve draws a line through spots, with a bar from low to high at each.
-func addCurve(p *plot.Plot, i int, at []spot) ([]plot.Thumbnailer, error) {
-	if len(at) == 0 {
-		return nil, nil
+// curves draws a line through the spots of each curve, with a bar from low to high at each spot.
+func (c chart) curves(all [][]spot) {
+	const half = 0.9 * vg.Millimeter // of the ends of a bar
+	for i, spots := range all {
+		line, dot := pen(i)
+		bar := draw.LineStyle{Color: line.Color, Width: vg.Points(0.8)}
+		points := make([]vg.Point, len(spots))
+		for j, s := range spots {
+			points[j] = c.at(s.x, s.y)
+			low, high := c.at(s.x, s.low), c.at(s.x, s.high)
+			c.StrokeLines(bar, []vg.Point{low, high})
+			for _, end := range []vg.Point{low, high} {
+				c.StrokeLine2(bar, end.X-half, end.Y, end.X+half, end.Y)
+			}
+		}
+		trace(c.Canvas, line, dot, points)
 	}
-	data := spots{make(plotter.XYs, len(at)), make(plotter.YErrors, len(at))}
-	for j, s := range at {
-		data.XYs[j].X, data.XYs[j].Y = s.x, s.y
-		data.YErrors[j].Low, data.YErrors[j].High = s.y-s.low, s.high-s.y
-	}
-	line, dots, err := plotter.NewLinePoints(data.XYs)
-	if err != nil {
-		return nil, err
-	}
-	bars, err := plotter.NewYErrorBars(data)
-	if err != nil {
-		return nil, err
-	}
-	line.LineStyle, dots.GlyphStyle = pen(i)
-	bars.LineStyle = draw.LineStyle{Color: line.Color, Width: vg.Points(0.8)}
-	p.Add(bars, line, dots)
-	return []plot.Thumbnailer{line, dots}, nil
 }

@@ -5,27 +5,31 @@ import (
 	"slices"
 	"strconv"
 	"time"
-
-	"gonum.org/v1/plot"
 )
+
+// tick is a mark on an axis.
+type tick struct {
+	value float64
+	label string // "" for none
+}
 
 // labelsMax is how many labels an axis of sizes has room for.
 const labelsMax = 14
 
 // sizes are ticks at the batch sizes that were measured, on an axis that is
 // logarithmic. Where they are many, only some have labels.
-type sizes []int
-
-// Ticks is what the library asks of an axis.
-func (s sizes) Ticks(_, _ float64) []plot.Tick {
-	sorted := slices.Compact(slices.Sorted(slices.Values(s)))
-	ticks := make([]plot.Tick, len(sorted))
+func sizes(batches []int) []tick {
+	if len(batches) == 0 {
+		return nil
+	}
+	sorted := slices.Compact(slices.Sorted(slices.Values(batches)))
+	ticks := make([]tick, len(sorted))
 	last := math.Inf(-1)
 	room := math.Log(float64(sorted[len(sorted)-1])/float64(sorted[0])) / labelsMax
 	for i, n := range sorted {
-		ticks[i].Value = float64(n)
+		ticks[i].value = float64(n)
 		if at := math.Log(float64(n)); at-last >= room {
-			ticks[i].Label, last = strconv.Itoa(n), at
+			ticks[i].label, last = strconv.Itoa(n), at
 		}
 	}
 	return ticks
@@ -33,11 +37,8 @@ func (s sizes) Ticks(_, _ float64) []plot.Tick {
 
 // decades are ticks at 1, 2 and 5 times the powers of ten; where the axis spans
 // less than two of them, at even steps.
-type decades struct{}
-
-// Ticks is what the library asks of an axis.
-func (decades) Ticks(low, high float64) []plot.Tick {
-	var ticks []plot.Tick
+func decades(low, high float64) []tick {
+	var ticks []tick
 	steps := []float64{1, 2, 5}
 	if high/low > 1e4 {
 		steps = []float64{1}
@@ -45,18 +46,35 @@ func (decades) Ticks(low, high float64) []plot.Tick {
 	for e := math.Floor(math.Log10(low)); e <= math.Ceil(math.Log10(high)); e++ {
 		for _, s := range steps {
 			if v := s * math.Pow(10, e); v >= low && v <= high {
-				ticks = append(ticks, plot.Tick{Value: v, Label: strconv.FormatFloat(v, 'g', 4, 64)})
+				ticks = append(ticks, tick{v, strconv.FormatFloat(v, 'g', 4, 64)})
 			}
 		}
 	}
 	if len(ticks) < 3 {
-		return plot.DefaultTicks{}.Ticks(low, high)
+		return even(low, high)
 	}
 	return ticks
 }
 
-// dates are ticks at round times, in UTC.
-type dates struct{}
+// evenMax is the most steps of an even axis.
+const evenMax = 6
+
+// even are ticks at the multiples of a round step: 1, 2 or 5 times a power of ten.
+func even(low, high float64) (ticks []tick) {
+	power := math.Pow(10, math.Floor(math.Log10((high-low)/evenMax)))
+	step := power
+	for _, factor := range []float64{2, 5, 10} {
+		if (high-low)/step > evenMax {
+			step = factor * power
+		}
+	}
+	for i := range evenMax + 1 {
+		if v := (math.Ceil(low/step) + float64(i)) * step; v <= high {
+			ticks = append(ticks, tick{v, strconv.FormatFloat(v, 'g', 6, 64)})
+		}
+	}
+	return ticks
+}
 
 // dateSteps are the distances of ticks, with how each is written.
 var dateSteps = []struct {
@@ -72,8 +90,8 @@ var dateSteps = []struct {
 // datesMax is how many labels an axis of dates has room for.
 const datesMax = 7
 
-// Ticks is what the library asks of an axis.
-func (dates) Ticks(low, high float64) (ticks []plot.Tick) {
+// dates are ticks at round times, in UTC.
+func dates(low, high float64) (ticks []tick) {
 	span := time.Duration((high - low) * float64(time.Second))
 	s := dateSteps[len(dateSteps)-1]
 	for _, candidate := range dateSteps {
@@ -84,7 +102,7 @@ func (dates) Ticks(low, high float64) (ticks []plot.Tick) {
 	}
 	for at := time.Unix(int64(low), 0).UTC().Truncate(s.step); float64(at.Unix()) <= high && len(ticks) < 2*datesMax; at = at.Add(s.step) {
 		if float64(at.Unix()) >= low {
-			ticks = append(ticks, plot.Tick{Value: float64(at.Unix()), Label: at.Format(s.layout)})
+			ticks = append(ticks, tick{float64(at.Unix()), at.Format(s.layout)})
 		}
 	}
 	return ticks

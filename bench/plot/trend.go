@@ -5,10 +5,9 @@ import (
 	"fmt"
 	"image/color"
 	"io"
+	"math"
 	"slices"
 
-	"gonum.org/v1/plot"
-	"gonum.org/v1/plot/plotter"
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
 
@@ -33,24 +32,15 @@ func Trends(w io.Writer, title string, t *report.Trends, f Format) error {
 	if err != nil {
 		return err
 	}
-	rows := make([][]*plot.Plot, 0, len(series))
+	large := style(11, draw.XCenter, draw.YTop)
+	s.FillText(large, vg.Point{X: s.Center().X, Y: s.Max.Y - 2*vg.Millimeter}, short(title))
+	if len(series) == 0 {
+		s.FillText(large, s.Center(), "no results")
+	}
 	for i := range series {
-		p, err := trendPlot(&series[i])
-		if err != nil {
+		if err := drawTrend(s.row(heading+low*vg.Length(i), low), &series[i]); err != nil {
 			return fmt.Errorf("draw %s: %w", name(&series[i]), err)
 		}
-		rows = append(rows, []*plot.Plot{p})
-	}
-	large := style(11)
-	large.XAlign, large.YAlign = draw.XCenter, draw.YTop
-	s.FillText(large, vg.Point{X: s.Center().X, Y: s.Max.Y - 2*vg.Millimeter}, short(title))
-	if len(rows) == 0 {
-		s.FillText(large, s.Center(), "no results")
-		return s.write(w)
-	}
-	area := draw.Crop(s.Canvas, 0, -4*vg.Millimeter, 0, -heading)
-	for i, cells := range plot.Align(rows, draw.Tiles{Rows: len(rows), Cols: 1, PadY: 2 * vg.Millimeter}, area) {
-		rows[i][0].Draw(cells[0])
 	}
 	return s.write(w)
 }
@@ -59,90 +49,58 @@ func name(t *report.Trend) string {
 	return fmt.Sprintf("%s %s, batch %d: %s", t.Model, t.Precision, t.Batch, t.Variant)
 }
 
-// trendPlot is one series.
-func trendPlot(t *report.Trend) (*plot.Plot, error) {
-	p := newPlot()
-	p.Title.Text = short(name(t))
-	p.Y.Label.Text, p.X.Label.Text = "median latency (ms)", "time (UTC)"
-	p.X.Tick.Marker = dates{}
-	p.Add(plotter.NewGrid())
-	xy := make(plotter.XYs, len(t.Points))
-	for i, at := range t.Points {
-		xy[i].X, xy[i].Y = float64(at.Time.Unix()), at.MedianMS
+// drawTrend draws one series.
+func drawTrend(cell draw.Canvas, t *report.Trend) error {
+	times, ms := make([]float64, len(t.Points)), make([]float64, len(t.Points))
+	for i, p := range t.Points {
+		if times[i], ms[i] = float64(p.Time.Unix()), p.MedianMS; math.IsNaN(ms[i]) || math.IsInf(ms[i], 0) {
+			return fmt.Errorf("a median is %g", ms[i])
+		}
 	}
-	line, dots, err := plotter.NewLinePoints(xy)
-	if err != nil {
-		return nil, err
+	y := evenAxis("median latency (ms)", ms, cmp.Or(math.Abs(slices.Max(ms))*0.01, 1), even)
+	y.high += (y.high - y.low) * 0.3 // room for what changes are called
+	c := newChart(cell, name(t), evenAxis("time (UTC)", times, 1, dates), y)
+	points := make([]vg.Point, len(ms))
+	for i := range points {
+		points[i] = c.at(times[i], ms[i])
 	}
-	line.LineStyle, dots.GlyphStyle = pen(0)
-	line.Width, line.Color = vg.Points(0.6), color.RGBA{150, 180, 205, 255}
-	p.Add(line, dots)
-	stretch(&p.X, 1)
-	stretch(&p.Y, p.Y.Max*0.01)
-	p.Y.Max += (p.Y.Max - p.Y.Min) * 0.2 // room for what changes are called
-	if err := addLevels(p, t, xy); err != nil {
-		return nil, err
+	_, dot := pen(0)
+	trace(c.Canvas, draw.LineStyle{Color: color.RGBA{150, 180, 205, 255}, Width: vg.Points(0.6)}, dot, points)
+	level := func(from, upto int) {
+		median := stats.Median(ms[from:upto])
+		c.StrokeLines(draw.LineStyle{Color: color.Black, Width: vg.Points(1.2)}, []vg.Point{c.at(times[from], median), c.at(times[upto-1], median)})
 	}
-	return p, addChanges(p, t, xy)
-}
-
-// stretch gives an axis room, and a length of at least least.
-func stretch(a *plot.Axis, least float64) {
-	room := max((a.Max-a.Min)*0.05, least/2)
-	a.Min, a.Max = a.Min-room, a.Max+room
-}
-
-// addLevels draws the median of each stretch between changes.
-func addLevels(p *plot.Plot, t *report.Trend, xy plotter.XYs) error {
 	from := 0
-	for i := 0; i <= len(t.Changes); i++ {
-		upto := len(xy)
-		if i < len(t.Changes) {
-			upto = t.Changes[i].At
-		}
-		ms := make([]float64, 0, upto-from)
-		for _, at := range xy[from:upto] {
-			ms = append(ms, at.Y)
-		}
-		level, err := plotter.NewLine(plotter.XYs{{X: xy[from].X, Y: stats.Median(ms)}, {X: xy[upto-1].X, Y: stats.Median(ms)}})
-		if err != nil {
-			return err
-		}
-		level.LineStyle = draw.LineStyle{Color: color.Black, Width: vg.Points(1.2)}
-		p.Add(level)
-		from = upto
+	for i := range t.Changes {
+		change := &t.Changes[i]
+		level(from, change.At)
+		from = change.At
+		c.change(change, (points[from-1].X+points[from].X)/2, i%2)
 	}
+	level(from, len(ms))
 	return nil
 }
 
-// addChanges draws a line where the series changed, red where it became slower,
-// and says by how much and with which commit.
-func addChanges(p *plot.Plot, t *report.Trend, xy plotter.XYs) error {
-	for i, c := range t.Changes {
-		x := (xy[c.At-1].X + xy[c.At].X) / 2
-		mark, err := plotter.NewLine(plotter.XYs{{X: x, Y: p.Y.Min}, {X: x, Y: p.Y.Max}})
-		if err != nil {
-			return err
-		}
-		_, look := pen(2)
-		if c.Outcome == stats.Regression {
-			_, look = pen(1)
-		}
-		mark.LineStyle = draw.LineStyle{Color: look.Color, Width: vg.Points(1.2), Dashes: []vg.Length{vg.Points(4), vg.Points(2)}}
-		words, err := plotter.NewLabels(plotter.XYLabels{XYs: plotter.XYs{{X: x, Y: p.Y.Max}}, Labels: []string{label(&c)}})
-		if err != nil {
-			return err
-		}
-		words.TextStyle[0] = style(9)
-		words.TextStyle[0].Color = look.Color
-		words.TextStyle[0].YAlign = draw.YTop
-		words.Offset = vg.Point{X: vg.Points(4), Y: -vg.Points(3) - vg.Length(i%2)*vg.Points(11)}
-		if x > (p.X.Min+p.X.Max)/2 {
-			words.TextStyle[0].XAlign, words.Offset.X = draw.XRight, -vg.Points(4)
-		}
-		p.Add(mark, words)
+// evenAxis is an axis for values, with room around them and a length of at least least.
+func evenAxis(name string, values []float64, least float64, ticks func(low, high float64) []tick) axis {
+	low, high := slices.Min(values), slices.Max(values)
+	room := max((high-low)*0.05, least/2)
+	return axis{name: name, low: low - room, high: high + room, ticks: ticks}
+}
+
+// change draws a line at x, red where the series became slower, and says in one of two rows by how much and with which commit.
+func (c chart) change(change *report.Change, x vg.Length, row int) {
+	line, _ := pen(2)
+	if change.Outcome == stats.Regression {
+		line, _ = pen(1)
 	}
-	return nil
+	line.Width, line.Dashes = vg.Points(1.2), []vg.Length{vg.Points(4), vg.Points(2)}
+	c.StrokeLine2(line, x, c.Min.Y, x, c.Max.Y)
+	words, gap := style(9, draw.XLeft, draw.YTop), vg.Points(4)
+	if words.Color = line.Color; x > c.Center().X {
+		words.XAlign, gap = draw.XRight, -gap
+	}
+	c.FillText(words, vg.Point{X: x + gap, Y: c.Max.Y - vg.Length(row)*vg.Points(11)}, label(change))
 }
 
 // commitChars are shown of a commit.
