@@ -1,6 +1,7 @@
 package suite_test
 
 import (
+	"cmp"
 	"encoding/xml"
 	"fmt"
 	"io"
@@ -105,21 +106,38 @@ func TestAFileThatSkippedItselfIsNotRun(t *testing.T) {
 	}
 }
 
-// TestAQuarantinedErrorStandsForNoOther of what tests share.
-func TestAQuarantinedErrorStandsForNoOther(t *testing.T) {
+// TestQuarantineHidesNoErrorOfWhatOthersShare: the test that ran last gets the error, whichever that is.
+func TestQuarantineHidesNoErrorOfWhatOthersShare(t *testing.T) {
 	t.Parallel()
-	cases := casesOf("a", "b", "c")
-	cases[0].Quarantined = true
-	q := suite.New(cases, suite.Options{})
-	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
-	c := hand(t, q, start)
-	for i, name := range []string{"a", "b", "c"} {
-		bad := record(name, labmesh.TestError)
-		bad.Message = "in teardown: fixture db of the session\nE   OSError: gone"
-		q.Recorded(c.ID, suite.Source{Task: "t1", Attempt: 1, Worker: "w1"}, i, []labmesh.TestCase{bad}, start)
+	for _, c := range []struct {
+		holder, otherFile string
+		bad               int
+	}{{"the session", "g", 1}, {"f", "", 1}, {"f", "g", 0}} {
+		cases := casesOf("a", "b")
+		cases[0].File, cases[1].Quarantined = cmp.Or(c.otherFile, cases[0].File), true
+		q := suite.New(cases, suite.Options{})
+		q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
+		bad := record("b", labmesh.TestError)
+		bad.Message, bad.Quarantined = "in teardown: fixture db of "+c.holder+"\nE   OSError: gone", true
+		q.Recorded(hand(t, q, start).ID, suite.Source{Task: "t1", Attempt: 1, Worker: "w1"}, 0, []labmesh.TestCase{bad}, start)
+		if n := q.Counts(); n.Bad != c.bad || n.Quarantined != 1-c.bad {
+			t.Errorf("%+v: %+v", c, n)
+		}
 	}
-	if n := q.Counts(); n.Quarantined != 1 || n.Bad != 1 || n.Passed != 1 {
-		t.Errorf("%+v", n)
+}
+
+// TestAFailureBeforeASharedTearDownErrorIsNotRetried: alone the test could pass, and the error would be gone.
+func TestAFailureBeforeASharedTearDownErrorIsNotRetried(t *testing.T) {
+	t.Parallel()
+	q := suite.New(casesOf("a"), suite.Options{Retries: 1})
+	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
+	c, src := hand(t, q, start), suite.Source{Task: "t1", Attempt: 1, Worker: "w1"}
+	bad := record("a", labmesh.TestFailed)
+	bad.Message = "E   assert 0\nin teardown: fixture db of the session\nE   OSError: gone"
+	q.Recorded(c.ID, src, 0, []labmesh.TestCase{bad}, start)
+	q.Ended(c.ID, src, suite.End{Started: true, Cause: labmesh.CauseExit}, start)
+	if !q.Done() || q.Counts().Bad != 1 {
+		t.Errorf("done: %v, %+v", q.Done(), q.Counts())
 	}
 }
 

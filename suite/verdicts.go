@@ -172,12 +172,15 @@ func caseID(tc *labmesh.TestCase) string {
 
 // ran takes a run of a case, and reports whether it is to be tried again. Whether the chunk was to run it is mine: else the case that it belongs to decides.
 func (v *verdicts) ran(it *item, run Run, mine bool) (again bool) {
+	v.counts.add(&it.Result, -1)
 	if down := sharedDown(run); down != "" && v.down[down] {
 		run.Verdict, run.Message = labmesh.TestPassed, "" // alone there is one interpreter, and one such error
 	} else if down != "" {
+		if v.sharesWithCounted(it, down) { // the error is theirs too: this test only came last
+			it.Case.Quarantined, run.Quarantined = false, false
+		}
 		v.down[down] = !it.Case.Quarantined && !run.Quarantined // an error that does not count stands for none that does
 	}
-	v.counts.add(&it.Result, -1)
 	if run.Verdict.Bad() || len(it.Runs) > 0 {
 		v.failures++
 	}
@@ -214,10 +217,18 @@ func proves(r, failed Run) bool {
 	return r.Verdict.Bad() || r.Try > failed.Try && r.Verdict != labmesh.TestSkipped && r.Verdict != labmesh.TestXFailed
 }
 
-// tornDown reports whether a test passed, and what was taken down after it did not. That may have been set up for
-// others: this one alone would prove nothing.
+// tornDown reports whether a tear-down failed that may be of what was set up for other tests: a retry of this one alone
+// would prove nothing.
 func tornDown(r Run) bool {
-	return r.Verdict == labmesh.TestError && strings.HasPrefix(r.Message, "in teardown")
+	return r.Verdict == labmesh.TestError && strings.HasPrefix(r.Message, "in teardown") || strings.Contains(r.Message, "\nin teardown: fixture ")
+}
+
+// sharesWithCounted reports whether a test that is not in quarantine may share with a case what could not be torn down.
+func (v *verdicts) sharesWithCounted(it *item, down string) bool {
+	session := strings.Contains(down, " of the session\n")
+	return slices.ContainsFunc(v.items, func(other *item) bool {
+		return other != it && !other.Case.Quarantined && (session || other.Case.File == it.Case.File)
+	})
 }
 
 // shared is how a message begins that says what could not be taken down and was set up for several tests.
