@@ -121,6 +121,9 @@ func (f *goFlags) covers() bool {
 
 // CheckGo refuses arguments for go test that a suite which is spread over workers cannot honour, and says what can.
 func CheckGo(args []string) error {
+	if len(args) > 0 && !strings.HasPrefix(args[0], "-") {
+		return fmt.Errorf("%s: packages stand before --, and flags of go test after it", args[0])
+	}
 	f := splitArgs(args)
 	for _, arg := range f.rest {
 		name, value, has := goFlag(arg)

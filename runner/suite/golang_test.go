@@ -84,7 +84,7 @@ func TestGoFlagsThatASuiteCannotHonour(t *testing.T) {
 		"-race -count=1 -short -v -run X -skip Y -failfast -timeout 1m -tags a,b -shuffle on -p 1 -parallel 4 -exec env -json -coverprofile c.out": "",
 		"-vet off -own -c=false -bench= -args -bench . -c": "", "-run -c": "",
 		"-c": "go test -c", "-o x": "brings it back", "-bench .": "--exclusive", "-test.bench=.": "--exclusive", "--fuzz FuzzX": "testdata/fuzz", "-list .": "go test -list",
-		"-cpuprofile p": "--artifact FILE", "-C sub": "among the paths",
+		"-cpuprofile p": "--artifact FILE", "-C sub": "among the paths", "./other -race": "packages stand before --",
 	} {
 		err := CheckGo(strings.Fields(args))
 		if (err == nil) != (says == "") || err != nil && !strings.Contains(err.Error(), says) {
@@ -126,5 +126,24 @@ func ExampleNone() {}
 	}
 	if _, err := GoTests(dir, []string{"none_test.go"}); err == nil {
 		t.Error("a file that is not there")
+	}
+}
+
+// TestParallelSubtestsCountForTheTimeOfTheirTest, which Go gives without them.
+func TestParallelSubtestsCountForTheTimeOfTheirTest(t *testing.T) {
+	t.Parallel()
+	forked := time.Unix(100, 0)
+	subs := []verdict{{seconds: 2}, {seconds: 2}}
+	for name, c := range map[string]struct {
+		test       goTest
+		wall, want float64
+	}{
+		"no parallel ones":         {goTest{subs: subs}, 9, 0.5},
+		"side by side":             {goTest{subs: subs, forked: forked}, 2, 2},
+		"between those of another": {goTest{subs: subs, forked: forked}, 9, 4},
+	} {
+		if got := c.test.took(goEvent{Time: forked.Add(time.Duration(c.wall * float64(time.Second))), Elapsed: 0.5}); got != c.want {
+			t.Errorf("%s: %g s, want %g", name, got, c.want)
+		}
 	}
 }

@@ -45,6 +45,7 @@ type goTest struct {
 	failed string    // the test or subtest whose failure was said last
 	panics bool      // its program panicked in it
 	subs   []verdict // of its subtests
+	forked time.Time // when its first parallel subtest went on
 }
 
 // goSession is what is known of one run of `go test`.
@@ -145,6 +146,8 @@ func (s *goSession) ofTest(t *goTest, top string, e goEvent) {
 	case "cont":
 		if e.Test == top {
 			t.paused, t.since = false, time.Time{}
+		} else if t.forked.IsZero() {
+			t.forked = e.Time
 		}
 	case "output":
 		text := strings.TrimLeft(e.Output, " ")
@@ -188,7 +191,20 @@ func (s *goSession) end(t *goTest, top string, e goEvent) {
 		}
 		return
 	}
+	v.seconds = t.took(e)
 	s.finish(t, top, v)
+}
+
+// took is how long a test took that ends with e. Go's own time for it leaves out its parallel subtests, which wait for it to return.
+func (t *goTest) took(e goEvent) float64 {
+	if t.forked.IsZero() {
+		return e.Elapsed
+	}
+	subs := 0.0
+	for _, sub := range t.subs {
+		subs += sub.seconds
+	}
+	return max(e.Elapsed, min(e.Time.Sub(t.forked).Seconds(), subs)) // they may have waited for those of other tests
 }
 
 // finish gives the verdict on a test at the top, after those on its subtests.
