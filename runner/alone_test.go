@@ -408,6 +408,9 @@ func TestPythonSuitesEndAsTheyDoAlone(t *testing.T) {
 		"suites with a run of their own": {suite.Unittest, map[string]string{"test_a.py": ownRuns, "test_b.py": "import unittest\nclass B(unittest.TestCase):\n    def test_b(self): pass\n"}, ""},
 		"a project below": {suite.Pytest, map[string]string{"conftest.py": "assert 0\n", "sub/pytest.ini": "[pytest]\n",
 			"sub/tests/test_a.py": "def test_root(request):\n    assert request.config.rootpath.name == 'sub' and request.config.inipath.name == 'pytest.ini'\ndef test_name(request):\n    assert request.node.nodeid == 'tests/test_a.py::test_name'\ndef test_no(): pass\n"}, "sub --deselect tests/test_a.py::test_no"},
+		"no cache, and warnings as errors": {suite.Pytest, map[string]string{"pytest.ini": "[pytest]\naddopts = -p no:cacheprovider\nfilterwarnings = error\n", "test_a.py": "def test_a(): pass\n"}, ""},
+		"a hook that has the last word": {suite.Pytest, map[string]string{"test_a.py": "def test_a(): pass\ndef test_b(): assert 0\n",
+			"conftest.py": "import pytest\n@pytest.hookimpl(hookwrapper=True, tryfirst=True)\ndef pytest_collection_modifyitems(items):\n    yield\n    del items[1:]\n"}, ""},
 		"nothing but skips": {suite.Pytest, map[string]string{"test_a.py": "import pytest\npytest.importorskip('no_such_library')\n"}, ""},
 		"what is not collected": {suite.Pytest, map[string]string{
 			"test_skips.py": "import pytest\npytest.skip('no device', allow_module_level=True)\n", "test_lacks.py": "import pytest\npytest.importorskip('no_such_library')\ndef test_a(): pass\n",

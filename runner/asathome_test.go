@@ -104,3 +104,19 @@ func TestModulesMayGoElsewhere(t *testing.T) {
 		}
 	}
 }
+
+// TestOptionsOfPytestMeanWhatTheyDoAtHome, although the suite runs in parts and from another directory.
+func TestOptionsOfPytestMeanWhatTheyDoAtHome(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	shared := t.TempDir()
+	tree := map[string]string{
+		"sub/pytest.ini":  "[pytest]\n",
+		"sub/conftest.py": "def pytest_collection_finish(session):\n    session.items[:] = [item for item in session.items if item.name != 'test_dropped']\n",
+		"sub/test_a.py":   "def test_temp(tmp_path): assert not str(tmp_path).startswith('" + shared + "')\ndef test_deselected(): assert 0\ndef test_dropped(): assert 0\n",
+	}
+	c := runChunk(t, tree, suite.Config{Framework: suite.Pytest, Share: &suite.Share{Parts: 1}, Paths: []string{"sub"}, Args: []string{"--basetemp=" + shared, "--deselect=sub/test_a.py::test_deselected"}})
+	if got, want := c.verdicts(), "sub/test_a.py::test_temp passed\nsub/test_a.py::test_dropped skipped\n"; got != want {
+		t.Errorf("%s%+v, want\n%s", got, c.outcome, want)
+	}
+}

@@ -12,7 +12,6 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/labmesh/labmesh/client"
@@ -35,18 +34,23 @@ type pyAsked struct {
 	Config       string             `json:"config"`
 	Append       bool               `json:"append"`
 	FailUnder    *float64           `json:"fail_under"`
+	Precision    int                `json:"precision"` // digits to which the total is rounded for that; 0 for those of the configuration
 	EvenIfFailed bool               `json:"even_if_failed"`
 }
 
-// covers reports whether pytest is to measure what tests cover.
+// covers reports whether pytest is known to measure what tests cover. Workers know better: they read all of its configuration.
 func (p *testPlan) covers() bool {
-	return p.Framework == suiterun.Pytest && (slices.ContainsFunc(p.Args, func(arg string) bool { return strings.HasPrefix(arg, "--cov") }) || bytes.Contains(detect.Addopts(p.Root), []byte("--cov")))
+	return slices.ContainsFunc(p.Args, func(arg string) bool { return strings.HasPrefix(arg, "--cov") }) || bytes.Contains(detect.Addopts(p.Root), []byte("--cov"))
 }
 
 // pythonCoverage merges what the interpreters of a suite covered, and writes the reports where pytest would have. It
 // returns what is printed of them. An error says why that is not whole, or not enough.
 func pythonCoverage(ctx context.Context, a *app, c *client.Client, p testPlan, rep *suiterun.Report) (text string, err error) {
-	if !p.covers() || rep.Interrupted || len(rep.Ran) == 0 {
+	if p.Framework != suiterun.Pytest || rep.Interrupted || len(rep.Ran) == 0 {
+		return "", nil
+	}
+	files, unlisted := suiteFiles(ctx, c, rep.Ran, "/"+coverageFiles)
+	if len(files) == 0 && (unlisted == nil || !p.covers()) {
 		return "", nil
 	}
 	defer func() {
@@ -59,9 +63,10 @@ func pythonCoverage(ctx context.Context, a *app, c *client.Client, p testPlan, r
 		return "", err
 	}
 	defer os.RemoveAll(dir)
-	data, asked, missing := coverageData(ctx, c, rep, dir)
+	data, asked, missing := coverageData(ctx, c, files, dir)
+	missing = errors.Join(unlisted, missing)
 	if len(data) == 0 {
-		return "", errors.Join(missing, errors.New("no worker has measured any: is pytest-cov installed there?"))
+		return "", errors.Join(missing, errors.New("no worker has measured any"))
 	}
 	if !asked.EvenIfFailed && !rep.OK() {
 		return "", missing
@@ -70,34 +75,34 @@ func pythonCoverage(ctx context.Context, a *app, c *client.Client, p testPlan, r
 	if python == "" {
 		return "", errors.Join(missing, errors.New("no python3 here has the module coverage, which merges what the workers measured: install it (pip install coverage), and run the suite again"))
 	}
-	text, total, err := mergeCoverage(ctx, python, data, asked, p.Root)
-	if err = errors.Join(missing, err); err == nil && asked.FailUnder != nil && total < *asked.FailUnder {
-		err = exitError{exitFailed, fmt.Sprintf("%.2f %% is less than the %g %% that are required", total, *asked.FailUnder)}
+	text, total, missed, err := mergeCoverage(ctx, python, data, asked, p.Root)
+	if err = errors.Join(missing, err); err == nil && missed > 0 {
+		err = exitError{exitFailed, fmt.Sprintf("%.2f %% is less than the %g %% that are required", total, missed)}
 	}
 	return text, err
 }
 
 // mergeCoverage has coverage.py merge data of a suite that ran in copies of root, and write here what was asked for. It returns what that
-// prints, and the total in percent.
-func mergeCoverage(ctx context.Context, python string, data []string, asked pyAsked, root string) (text string, total float64, err error) {
+// prints, the total in percent, and the required total if that is missed.
+func mergeCoverage(ctx context.Context, python string, data []string, asked pyAsked, root string) (text string, total, missed float64, err error) {
 	plan, err := json.Marshal(map[string]any{"data": data, "asked": asked, "root": root})
 	if err != nil {
-		return "", 0, err
+		return "", 0, 0, err
 	}
 	var out, errs bytes.Buffer
 	cmd := osexec.CommandContext(ctx, python, "-c", coverMerge, string(plan))
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	if err := cmd.Run(); err != nil {
-		return out.String(), 0, fmt.Errorf("merge it: %w: %s", err, lastLines(strings.TrimSpace(errs.String()), failureLines))
+		return out.String(), 0, 0, fmt.Errorf("merge it: %w: %s", err, lastLines(strings.TrimSpace(errs.String()), failureLines))
 	}
 	text, last := cutLast(strings.TrimSpace(out.String()))
-	if total, err = strconv.ParseFloat(last, 64); err != nil {
-		return text, 0, fmt.Errorf("read its total: %w: %s", err, errs.String())
+	if _, err = fmt.Sscan(last, &total, &missed); err != nil {
+		return text, 0, 0, fmt.Errorf("read its total: %w: %s", err, errs.String())
 	}
 	if words := strings.TrimSpace(errs.String()); words != "" {
 		err = errors.New(lastLines(words, failureLines))
 	}
-	return text, total, err
+	return text, total, missed, err
 }
 
 // cutLast splits off the last line.
@@ -109,8 +114,7 @@ func cutLast(text string) (before, last string) {
 }
 
 // coverageData fetches what the interpreters of a suite covered into dir.
-func coverageData(ctx context.Context, c *client.Client, rep *suiterun.Report, dir string) (data []string, asked pyAsked, missing error) {
-	files, missing := suiteFiles(ctx, c, rep.Ran, "/"+coverageFiles)
+func coverageData(ctx context.Context, c *client.Client, files []suiteFile, dir string) (data []string, asked pyAsked, missing error) {
 	for i, f := range files {
 		var content bytes.Buffer
 		err := f.copyTo(ctx, c, &content)

@@ -29,13 +29,28 @@ func TestWhatWorkersCoveredIsOneReport(t *testing.T) {
 		}
 	}
 	to := "out.xml"
-	text, total, err := mergeCoverage(t.Context(), python, data, pyAsked{Report: map[string]*string{"term-missing": nil, "xml": &to}}, root)
-	if err != nil || total != 75 || !strings.Contains(text, "75%   4") {
+	text, total, missed, err := mergeCoverage(t.Context(), python, data, pyAsked{Report: map[string]*string{"term-missing": nil, "xml": &to}}, root)
+	if err != nil || total != 75 || missed != 0 || !strings.Contains(text, "75%   4") {
 		t.Errorf("%g %%, %v:\n%s", total, err, text)
 	}
 	for _, file := range []string{to, ".coverage"} {
 		if _, err := os.Stat(file); err != nil {
 			t.Error(err)
+		}
+	}
+	must.Do(t, os.WriteFile("a.py", []byte("x = 1\nif x > 1:\n    x = 2\n"+strings.Repeat("x = 3\n", 4)), 0o600)) // 3 of 7 lines are 42.86 %
+	must.Do(t, os.WriteFile(".coveragerc", []byte("[report]\nfail_under = 90\n"), 0o600))
+	for name, c := range map[string]struct {
+		asked  pyAsked
+		missed float64
+	}{
+		"the configuration here": {pyAsked{}, 90},
+		"rounded up":             {pyAsked{FailUnder: new(43.0)}, 0},
+		"with two digits":        {pyAsked{FailUnder: new(43.0), Precision: 2}, 43},
+	} {
+		c.asked.Report = map[string]*string{}
+		if _, total, missed, err := mergeCoverage(t.Context(), python, data, c.asked, root); err != nil || missed != c.missed {
+			t.Errorf("%s: %g %% misses %g, want %g: %v", name, total, missed, c.missed, err)
 		}
 	}
 }

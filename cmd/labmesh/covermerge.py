@@ -1,6 +1,7 @@
 """Puts together what the interpreters of a suite covered, and writes the reports that pytest was asked for.
 
-Given to an interpreter with -c, where pytest would have written them, and with the plan as JSON. Its last line is the total in percent.
+Given to an interpreter with -c, where pytest would have written them, and with the plan as JSON. Its last line is the total in percent,
+and then the total that is required if it is not reached, else 0.
 """
 import json
 import os
@@ -9,6 +10,7 @@ import sys
 from typing import Any, Dict, List, Optional
 
 import coverage
+from coverage.results import should_fail_under
 
 
 def locate(files: List[str], root: str) -> None:
@@ -51,11 +53,13 @@ def main() -> None:
         for kind, more in asked["report"].items():
             if kind:
                 report(cov, kind, more)
-        with open(os.devnull, "w") as nowhere:
+        with open(os.devnull, "w", encoding="utf-8") as nowhere:
             total = cov.report(ignore_errors=True, file=nowhere)
     except coverage.CoverageException as e:
         print("no report of coverage: %s" % e, file=sys.stderr)
-    print(total)
+    required = cov.get_option("report:fail_under") if asked["fail_under"] is None else asked["fail_under"]
+    precision = asked["precision"] or cov.get_option("report:precision")
+    print(total, required if should_fail_under(total, required, precision) else 0)
 
 
 main()

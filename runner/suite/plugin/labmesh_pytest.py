@@ -5,6 +5,12 @@ PYTHONPATH, so nothing of it is seen by tests or by what they start.
 """
 import os
 import sys
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from pytest import Config, Parser, Session
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 CAPTURE_MAX = 1 << 20  # bytes of captured output that are kept, from its beginning and its end each
@@ -18,7 +24,7 @@ class Plugin:
         self.helpers = helpers
         self.plan = plan
         self.events = helpers.Events(plan["events"])
-        self.stack = open(plan["stack"], "a")
+        self.stack = open(plan["stack"], "a", encoding="utf-8")
         self.reports = []
         self.phases, self.mark = {}, 0  # seconds of the test at hand, by phase, and when the last of them ended
         self.finished = None  # its name, once a try of it has ended
@@ -39,10 +45,15 @@ class Plugin:
 
     # The session.
 
+    def pytest_addoption(self, parser: "Parser") -> None:
+        parser.addini("cache_dir", "cache directory path", default=".pytest_cache")  # main sets it, also under -p no:cacheprovider
+
     def pytest_configure(self, config):
         self.config = config
         root = str(getattr(config, "rootpath", None) or config.rootdir)
         self.root = os.path.relpath(root, self.helpers.here)
+        deselect = config.option.deselect or []  # they begin at the root of the bundle, and pytest's own ids at its rootdir
+        deselect += [name[len(self.root) + 1:] for name in deselect if name.startswith(self.root + "/")]
         if self.plan.get("collect"):
             config.option.no_summary = True
 
@@ -95,12 +106,24 @@ class Plugin:
         elif report.skipped:
             self.helpers.say_skipped(self.events, self.share, self.name_of(report.nodeid) or ".", reason(report))
 
-    def pytest_collection_finish(self, session):
+    def choose(self, items: list) -> None:
+        """Leaves of all items those that this interpreter is to run."""
+        if self.share:
+            self.claims.know(items)
+            self.helpers.list_all(self.plan, self.events, [self.id_of(item) for item in items])
+            items[:] = [item for item in items if self.helpers.in_share(self.share, self.id_of(item))]
+        elif self.want is not None:
+            for at, name in self.helpers.find_by_place(self.plan.get("places") or {}, [self.id_of(item) for item in items]).items():
+                self.ids[items[at].nodeid] = name
+            items[:] = [item for item in items if self.id_of(item) in self.want]
+
+    def collected(self, session: "Session", chosen: list) -> None:
+        """Says which items were chosen, or which of those asked for are not there."""
         if self.want is None:
-            for item in session.items:
+            for item in chosen:
                 self.events.write("item", id=self.id_of(item))
         else:
-            missing = self.want.difference(self.id_of(item) for item in session.items)
+            missing = self.want.difference(self.id_of(item) for item in chosen)
             for nodeid in self.plan["cases"]:
                 if nodeid in missing:
                     self.events.write("missing", id=nodeid)
@@ -205,12 +228,20 @@ def hooks(pytest, plugin, needs):
 
     class Wrapped:
         @pytest.hookimpl(hookwrapper=True)
+        def pytest_load_initial_conftests(self, early_config: "Config") -> "Iterator[None]":
+            if getattr(early_config.known_args_namespace, "cov_source", None):  # pytest-cov is about to start
+                os.environ["COVERAGE_FILE"] = plugin.plan["coverage"]
+            yield
+
+        @pytest.hookimpl(hookwrapper=True)
         def pytest_cmdline_main(self, config):
             for name, value in (("numprocesses", None), ("dist", "no"), ("tx", []), ("distload", False), ("looponfail", False)):
                 if hasattr(config.option, name):  # of xdist: the mesh spreads tests
                     setattr(config.option, name, value)
+            if not os.path.abspath(getattr(config.option, "basetemp", None) or ".").startswith(plugin.helpers.here):
+                config.option.basetemp = None  # pytest would clear it while other interpreters use it
             coverage = config.pluginmanager.get_plugin("_cov")
-            if coverage is not None:
+            if coverage is not None and not getattr(coverage.options, "no_cov", False):
                 leave_reports(coverage, plugin.plan["coverage"])
             yield
 
@@ -242,20 +273,23 @@ def hooks(pytest, plugin, needs):
                     tear_down_for(item.session, real)
 
         @pytest.hookimpl(hookwrapper=True)
-        def pytest_collection_modifyitems(self, session, config, items):
+        def pytest_collection_modifyitems(self, session, config):
             yield
-            settle_names(items, plugin, pytest.File)
             config.labmesh_session = session
-            plugin.needs = needs.Needs(config)
-            plugin.needs.know(items)
-            if plugin.share:
-                plugin.claims.know(items)
-                plugin.helpers.list_all(plugin.plan, plugin.events, [plugin.id_of(item) for item in items])
-                items[:] = [item for item in items if plugin.helpers.in_share(plugin.share, plugin.id_of(item))]
-            elif plugin.want is not None:
-                for at, name in plugin.helpers.find_by_place(plugin.plan.get("places") or {}, [plugin.id_of(item) for item in items]).items():
-                    plugin.ids[items[at].nodeid] = name
-                items[:] = [item for item in items if plugin.id_of(item) in plugin.want]
+
+        @pytest.hookimpl(hookwrapper=True, tryfirst=True)
+        def pytest_collection_finish(self, session: "Session") -> "Iterator[None]":
+            # Not earlier: a conftest.py may wrap pytest_collection_modifyitems, and then has the last word there.
+            if hasattr(session.config, "labmesh_session"):  # else the collection broke off
+                settle_names(session.items, plugin, pytest.File)
+                plugin.needs = needs.Needs(session.config)
+                plugin.needs.know(session.items)
+                plugin.choose(session.items)
+            chosen = list(session.items)
+            yield
+            left = {item.nodeid for item in session.items}
+            plugin.silent.update((item.nodeid, True) for item in chosen if item.nodeid not in left and not plugin.plan.get("collect"))
+            plugin.collected(session, chosen)
 
     return Wrapped()
 
@@ -445,7 +479,8 @@ def leave_reports(coverage, file):
 
     options = coverage.options
     asked = {"report": dict.fromkeys(options.cov_report) if isinstance(options.cov_report, list) else options.cov_report,
-             "source": options.cov_source, "config": options.cov_config, "append": options.cov_append, "fail_under": options.cov_fail_under, "even_if_failed": not options.no_cov_on_fail}
+             "source": options.cov_source, "config": options.cov_config, "append": options.cov_append, "fail_under": options.cov_fail_under,
+             "precision": getattr(options, "cov_precision", None), "even_if_failed": not options.no_cov_on_fail}
     with open(file + ".json", "w", encoding="utf-8") as f:
         json.dump(asked, f)
     options.cov_report, options.cov_fail_under = {}, None
@@ -467,18 +502,6 @@ def free_of_place(file, place):
         print("labmesh: read what the tests covered: %r" % e, file=sys.stderr)
 
 
-def asked_for(args):
-    """What pytest may be told by arguments and in files."""
-    texts = list(args) + [os.environ.get("PYTEST_ADDOPTS", "")]
-    for name in ("pytest.ini", ".pytest.ini", "pyproject.toml", "tox.ini", "setup.cfg"):
-        try:
-            with open(name, encoding="utf-8", errors="replace") as f:
-                texts.append(f.read())
-        except OSError:
-            pass
-    return texts
-
-
 def main():
     sys.path.insert(0, HERE)
     import labmesh_events as helpers
@@ -493,9 +516,6 @@ def main():
     bound_capture()
     helpers.keep_compiled(plan)
     keep_rewritten(pytest, helpers, plan)
-    texts = asked_for(plan.get("args", []))
-    if any("--cov" in text for text in texts):
-        os.environ["COVERAGE_FILE"] = plan["coverage"]
     args = ["-o", "cache_dir=" + plan["cache"], "--color=no", "--continue-on-collection-errors"] + configuration(plan)
     if plan.get("collect"):
         args += ["--collect-only", "-qq"]

@@ -123,7 +123,7 @@ class Result(unittest.TestResult):
     def __init__(self, events, plan, names, opts):
         super().__init__(sys.stderr, None, None)
         self.events, self.plan, self.names = events, plan, names
-        self.stack, self.out = open(plan["stack"], "a"), sys.stderr  # which tests may replace
+        self.stack, self.out = open(plan["stack"], "a", encoding="utf-8"), sys.stderr  # which tests may replace
         helpers.dump_on_crash(self.stack)
         self.buffer, self.tb_locals = opts.buffer, opts.locals
         self.fail_fast = opts.failfast or plan.get("fail_fast")
