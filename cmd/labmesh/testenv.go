@@ -11,11 +11,14 @@ import (
 // addedOptions has options that pytest adds to those of its command line.
 const addedOptions = "PYTEST_ADDOPTS"
 
+// pythonShaping are the variables that turn Python's checks on or off.
+var pythonShaping = []string{"PYTHONWARNINGS", "PYTHONDEVMODE", "PYTHONOPTIMIZE", "PYTHONWARNDEFAULTENCODING", "PYTHONASYNCIODEBUG", "PYTHONUTF8", "PYTHONHASHSEED"}
+
 // shaping are the variables by which people say how a framework is to run their tests.
 var shaping = map[suiterun.Framework][]string{
-	suiterun.Pytest:   {addedOptions, "PYTEST_PLUGINS", "PYTEST_DISABLE_PLUGIN_AUTOLOAD", "PYTHONWARNINGS"},
-	suiterun.Unittest: {"PYTHONWARNINGS"},
-	suiterun.Go:       {"GOFLAGS", "GOEXPERIMENT", "GODEBUG"},
+	suiterun.Pytest:   append([]string{addedOptions, "PYTEST_PLUGINS", "PYTEST_DISABLE_PLUGIN_AUTOLOAD"}, pythonShaping...),
+	suiterun.Unittest: pythonShaping,
+	suiterun.Go:       {"GOFLAGS", "GOEXPERIMENT", "GODEBUG", "GORACE", "GOARCH", "CGO_ENABLED"},
 	suiterun.Command:  {"NODE_OPTIONS", "GTEST_FILTER"},
 }
 

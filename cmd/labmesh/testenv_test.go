@@ -25,6 +25,8 @@ func TestTheEnvironmentHereShapesTheSuite(t *testing.T) {
 		"other ones for the workers": {suiterun.Pytest, "PYTEST_ADDOPTS=-x", []string{"PYTEST_ADDOPTS=-q"}, "--own", []string{"PYTEST_ADDOPTS=-q"}, ""},
 		"of another framework":       {suiterun.Go, "PYTEST_ADDOPTS=-x", nil, "--own", nil, ""},
 		"flags of go":                {suiterun.Go, "GOFLAGS=-race -tags=big", []string{"A=1"}, "--own", []string{"A=1", "GOFLAGS"}, "GOFLAGS=-race -tags=big is set here"},
+		"what Go builds":             {suiterun.Go, "CGO_ENABLED=0", nil, "--own", []string{"CGO_ENABLED"}, "CGO_ENABLED=0 is set here"},
+		"checks of Python":           {suiterun.Unittest, "PYTHONDEVMODE=1", nil, "--own", []string{"PYTHONDEVMODE"}, "PYTHONDEVMODE=1 is set here"},
 		"a path of this machine":     {suiterun.Command, `NODE_OPTIONS=--require "/home/u/.vscode/loader.js"`, nil, "--own", nil, "--env NODE_OPTIONS=… says what they get"},
 		"one of the project":         {suiterun.Command, "NODE_OPTIONS=--import ./setup.mjs", nil, "--own", []string{"NODE_OPTIONS"}, "is set here, and counts"},
 	} {

@@ -39,6 +39,9 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 		return fmt.Errorf("take %s to the mesh: %w", p.Root, err)
 	}
 	a.note("labmesh: suite %s: %s, %s of %s, %s sent%s", cfg.ID, cfg.Framework, english.Plural(stats.Files, "file", "files"), p.Root, bytesText(stats.SentBytes), findThere(&cfg.Task, found))
+	for _, name := range p.TestsAmong(f.ship.leftOut, missingShown) {
+		a.note("labmesh: not all tests run as they do here: %s", f.ship.bring(name))
+	}
 	cfg.Mesh, cfg.Task.Bundle, cfg.Task.Labels = c, id, withCommit(cfg.Task.Labels, commit)
 	if !f.collectOnly {
 		if taken, err := r.handOver(ctx, &cfg); taken || err != nil {

@@ -219,17 +219,17 @@ func (p pytestFiles) holds(name string) bool {
 // names it gives to test files there.
 func pytestConfigured(dir string) (own pytestFiles, configured bool) {
 	for range 64 {
-		for name, sign := range map[string]string{"pytest.ini": "", "conftest.py": "", "pyproject.toml": "[tool.pytest", "setup.cfg": "[tool:pytest]", "tox.ini": "[pytest]"} {
-			path := filepath.Join(dir, name)
+		for _, config := range pytestConfigs {
+			path := filepath.Join(dir, config.name)
 			if _, err := os.Stat(path); err != nil {
 				continue
 			}
 			text := head(path)
-			if !bytes.Contains(text, []byte(sign)) {
+			if !bytes.Contains(text, []byte(config.sign)) {
 				continue
 			}
 			configured = true
-			if m := pytestFilesSetting.FindSubmatch(text); m != nil && name != "conftest.py" {
+			if m := pytestFilesSetting.FindSubmatch(text); m != nil && config.name != "conftest.py" {
 				own = append(own, strings.FieldsFunc(string(m[1]), func(r rune) bool { return strings.ContainsRune(" \t\n,[]\"'", r) })...)
 			}
 		}

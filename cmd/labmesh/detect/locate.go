@@ -120,6 +120,10 @@ func (p *Suite) only(targets []target) (ship []string) {
 			ship = append(ship, rel)
 		}
 	}
+	around := []string{"__init__.py", ".coveragerc"}
+	for _, config := range pytestConfigs {
+		around = append(around, config.name)
+	}
 	for _, t := range targets {
 		rel, err := filepath.Rel(p.Root, t.abs)
 		if err != nil || rel == "." {
@@ -127,7 +131,7 @@ func (p *Suite) only(targets []target) (ship []string) {
 		}
 		add(filepath.ToSlash(rel))
 		for dir := filepath.Dir(rel); ; dir = filepath.Dir(dir) {
-			for _, name := range []string{"conftest.py", "__init__.py", "pytest.ini", "pyproject.toml", "setup.cfg", "tox.ini"} {
+			for _, name := range around {
 				if _, err := os.Stat(filepath.Join(p.Root, dir, name)); err == nil {
 					add(filepath.ToSlash(filepath.Join(dir, name)))
 				}

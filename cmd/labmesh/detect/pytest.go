@@ -9,6 +9,12 @@ import (
 	"strings"
 )
 
+// pytestConfigs are the files that set pytest up, in the order in which it looks for them, each with what it must hold to count.
+var pytestConfigs = []struct{ name, sign string }{
+	{"pytest.toml", ""}, {".pytest.toml", ""}, {"pytest.ini", ""}, {".pytest.ini", ""},
+	{"pyproject.toml", "[tool.pytest"}, {"tox.ini", "[pytest]"}, {"setup.cfg", "[tool:pytest]"}, {"conftest.py", ""},
+}
+
 var (
 	addoptsSetting = regexp.MustCompile(`(?m)^\s*addopts\s*=\s*(\[[^\]]*\]|.*(\n[ \t]+.*)*)`)
 	stopSetting    = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?(?:(-x|--exitfirst)|--maxfail[=\s"',]+(\d+))(?:[\s"',\]]|$)`)
@@ -52,8 +58,8 @@ func MaxFail(dir string) int {
 
 // Addopts are the arguments that the configuration of pytest in a directory adds, as they are written there.
 func Addopts(dir string) []byte {
-	for _, name := range []string{"pytest.ini", ".pytest.ini", "pyproject.toml", "tox.ini", "setup.cfg"} {
-		if m := addoptsSetting.FindSubmatch(head(filepath.Join(dir, name))); m != nil {
+	for _, config := range pytestConfigs {
+		if m := addoptsSetting.FindSubmatch(head(filepath.Join(dir, config.name))); m != nil && config.name != "conftest.py" {
 			return m[1]
 		}
 	}

@@ -1,0 +1,60 @@
+package detect
+
+import (
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	suiterun "github.com/labmesh/labmesh/suite/run"
+)
+
+// Directories that the frameworks do not look into by themselves.
+var (
+	pythonSkips = regexp.MustCompile(`(^|/)(\.[^/]+|[^/]*\.egg|build|dist|node_modules|venv|__pycache__)/`)
+	goSkips     = regexp.MustCompile(`(^|/)([._][^/]+|testdata|vendor|node_modules)/`)
+)
+
+// TestsAmong finds, among paths that do not go to the workers, the first most that the framework would run here: test
+// files, a conftest.py, and directories that hold such. Without them a suite can pass that fails here. The paths count
+// from the root, and those of directories end in a slash.
+func (p *Suite) TestsAmong(leftOut []string, most int) (tests []string) {
+	isTest, skips, project := isPythonTest, pythonSkips, "pyvenv.cfg"
+	switch p.Framework {
+	case suiterun.Command:
+		return nil
+	case suiterun.Go:
+		isTest, skips, project = func(name string) bool { return strings.HasSuffix(name, "_test.go") }, goSkips, "go.mod"
+	}
+	holdsTests := func(dir string) bool {
+		if _, err := os.Stat(filepath.Join(dir, project)); err == nil {
+			return false // a virtual environment, or another module
+		}
+		for file := range testFiles(dir) {
+			if isTest(filepath.Base(file)) && !skips.MatchString(filepath.ToSlash(file[len(dir):])) {
+				return true
+			}
+		}
+		return false
+	}
+	for _, name := range leftOut {
+		if len(tests) == most || skips.MatchString(name) || !slices.ContainsFunc(p.Paths, func(asked string) bool { return reaches(asked, name) }) {
+			continue
+		}
+		if strings.HasSuffix(name, "/") && holdsTests(filepath.Join(p.Root, name)) || isTest(path.Base(name)) {
+			tests = append(tests, name)
+		}
+	}
+	return tests
+}
+
+// reaches reports whether a path lies below one that was asked for, or is a conftest.py above it.
+func reaches(asked, name string) bool {
+	asked = path.Clean(strings.TrimSuffix(asked, "/..."))
+	if dir, file := path.Split(name); file == "conftest.py" && strings.HasPrefix(asked, dir) {
+		return true
+	}
+	return asked == "." || strings.HasPrefix(name, asked+"/")
+}

@@ -1,0 +1,43 @@
+package detect
+
+import (
+	"strings"
+	"testing"
+
+	suiterun "github.com/labmesh/labmesh/suite/run"
+)
+
+func TestTestsThatStayHereAreFound(t *testing.T) {
+	t.Parallel()
+	root := tree(t, map[string]string{
+		"tests/gen/deep/test_g.py": "", "tests/data/a.csv": "", "env/pyvenv.cfg": "", "env/lib/test_x.py": "", "build/test_old.py": "", "out/dist/test_old.py": "",
+		"mocks/m_test.go": "", "other/go.mod": "", "other/o_test.go": "", "_old/o_test.go": "",
+	})
+	leftOut := strings.Fields(".git/ conftest.py tests/gen/ tests/data/ tests/test_local.py tests2/test_b.py tests2/conftest.py env/ build/ out/ mocks/ other/ _old/ pkg/z_test.go")
+	for _, c := range []struct {
+		framework  suiterun.Framework
+		path, want string
+	}{
+		{suiterun.Pytest, ".", "conftest.py tests/gen/ tests/test_local.py tests2/test_b.py"},
+		{suiterun.Pytest, "tests", "conftest.py tests/gen/ tests/test_local.py"},
+		{suiterun.Pytest, "tests2/test_a.py::test_a", "conftest.py tests2/conftest.py"},
+		{suiterun.Go, "./...", "mocks/ pkg/z_test.go"},
+		{suiterun.Go, "./pkg/...", "pkg/z_test.go"},
+		{suiterun.Command, ".", ""},
+	} {
+		p := Suite{Framework: c.framework, Root: root, Paths: []string{c.path}}
+		if got := strings.Join(p.TestsAmong(leftOut, 4), " "); got != c.want {
+			t.Errorf("%s %s: %q, want %q", c.framework, c.path, got, c.want)
+		}
+	}
+}
+
+func TestEachFileThatSetsPytestUpCounts(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"pytest.toml", ".pytest.toml", ".pytest.ini"} {
+		dir := tree(t, map[string]string{".git/HEAD": "", name: "[pytest]\naddopts = [\"-x\"]\n", "tests/test_u.py": unittestFile})
+		if p, err := Find(Ask{Words: []string{dir + "/tests"}}); err != nil || p.Framework != suiterun.Pytest || MaxFail(dir) != 1 {
+			t.Errorf("%s: %s, %v, and it stops after %d failures", name, p.Framework, err, MaxFail(dir))
+		}
+	}
+}
