@@ -120,3 +120,14 @@ func TestOptionsOfPytestMeanWhatTheyDoAtHome(t *testing.T) {
 		t.Errorf("%s%+v, want\n%s", got, c.outcome, want)
 	}
 }
+
+// TestAnXFailMarkExcusesNoFixtureThatOutlastsItsTest when pytest runs alone.
+func TestAnXFailMarkExcusesNoFixtureThatOutlastsItsTest(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	b := newBed(t)
+	const text = "import pytest\n@pytest.fixture(scope='module')\ndef db():\n    yield\n    raise OSError('gone')\n@pytest.mark.xfail\ndef test_a(db): assert 0\n@pytest.mark.xfail\ndef test_b(db): assert 0\n"
+	for id, want := range map[string]labmesh.TestVerdict{"test_a.py::test_a": labmesh.TestError, "test_a.py::test_b": labmesh.TestXFailed} {
+		b.run(t, b.attempt(t, map[string]string{"test_a.py": text}, suite.Config{Framework: suite.Pytest, Cases: []string{id}})).want(t, id, want, "")
+	}
+}

@@ -38,6 +38,7 @@ class Plugin:
         self.at, self.over = 0, None  # the newest test after which it was looked what is next, and its place
         self.root, self.files = ".", {}  # from where pytest names what it collects, as seen from here, and files by these names
         self.needs, self.aside = None, False  # what tests depend on, and whether that runs
+        self.successor = {}  # of each test, among all that were collected
         self.want = None
         if not plan.get("collect") and not self.share:
             self.want = set(plan["cases"])
@@ -108,6 +109,7 @@ class Plugin:
 
     def choose(self, items: list) -> None:
         """Leaves of all items those that this interpreter is to run."""
+        self.successor = dict(zip(items, items[1:]))
         if self.share:
             self.claims.know(items)
             self.helpers.list_all(self.plan, self.events, [self.id_of(item) for item in items])
@@ -242,7 +244,7 @@ def hooks(pytest, plugin, needs):
                 config.option.basetemp = None  # pytest would clear it while other interpreters use it
             coverage = config.pluginmanager.get_plugin("_cov")
             if coverage is not None and not getattr(coverage.options, "no_cov", False):
-                leave_reports(coverage, plugin.plan["coverage"])
+                leave_reports(coverage, config.option.cov_fail_under, plugin.plan["coverage"])
             yield
 
         @pytest.hookimpl(hookwrapper=True)
@@ -262,7 +264,11 @@ def hooks(pytest, plugin, needs):
         def pytest_runtest_makereport(self, item, call):
             made = yield
             if call.when == "teardown" and call.excinfo and not made.excinfo:
-                made.get_result().labmesh_of = shared_by(item, call.excinfo.tb)
+                report = made.get_result()
+                report.labmesh_of, holder = shared_by(item, call.excinfo.tb)
+                if hasattr(report, "wasxfail") and item in plugin.successor and holder in plugin.successor[item].listchain():
+                    report.outcome = "failed"  # alone the fixture outlasts this test, whose mark then excuses nothing
+                    del report.wasxfail
 
         @pytest.hookimpl(tryfirst=True)
         def pytest_runtest_teardown(self, item, nextitem):
@@ -295,15 +301,15 @@ def hooks(pytest, plugin, needs):
 
 
 def shared_by(item, at):
-    """Which fixture could not be torn down, in a line, where tests share it: each interpreter has one of its own."""
+    """Which fixture could not be torn down, in a line, where tests share it, and the node that holds it. Each interpreter has one of its own."""
     while at is not None:
         fixture, request = at.tb_frame.f_locals.get("self"), at.tb_frame.f_locals.get("request")
         if type(fixture).__name__ == "FixtureDef" and fixture.scope != "function":
-            holder = [node.nodeid for node in item.listchain() if any(kind.__name__.lower() == fixture.scope for kind in type(node).__mro__)]
+            holders = [node for node in item.listchain() if any(kind.__name__.lower() == fixture.scope for kind in type(node).__mro__)] or [item.session]
             which = "[%d]" % request.param_index if hasattr(request, "param") else ""
-            return "fixture %s%s of %s\n" % (fixture.argname, which, (holder or [""])[-1] or "the session")
+            return "fixture %s%s of %s\n" % (fixture.argname, which, holders[-1].nodeid or "the session"), holders[-1]
         at = at.tb_next
-    return ""
+    return "", None
 
 
 def tear_down(session, nextitem):
@@ -473,13 +479,15 @@ def configuration(plan):
         return ["--rootdir=" + here]
 
 
-def leave_reports(coverage, file):
+def leave_reports(coverage, fail_under, file):
     """Has pytest-cov report nothing, and says what it was to report: here it knows a part of the tests."""
     import json
 
     options = coverage.options
+    if fail_under is None:  # else an argument says it
+        fail_under = options.cov_fail_under or None  # where this directory asks for nothing, that of the submitter may
     asked = {"report": dict.fromkeys(options.cov_report) if isinstance(options.cov_report, list) else options.cov_report,
-             "source": options.cov_source, "config": options.cov_config, "append": options.cov_append, "fail_under": options.cov_fail_under,
+             "source": options.cov_source, "config": options.cov_config, "append": options.cov_append, "fail_under": fail_under,
              "precision": getattr(options, "cov_precision", None), "even_if_failed": not options.no_cov_on_fail}
     with open(file + ".json", "w", encoding="utf-8") as f:
         json.dump(asked, f)
