@@ -204,6 +204,9 @@ func (u *underway) busy(w *worker) bool {
 	return begun >= w.slots
 }
 
+// mayWait reports whether a chunk waits for more cases, or is about to. It waits before the tear-down of its last one.
+func (c *chunk) mayWait() bool { return c.lingers && !c.started.IsZero() && len(c.left) <= 1 }
+
 // dismiss lets a chunk end that waits for more, or will when it has run all it has.
 func (c *chunk) dismiss() Order {
 	c.lingers, c.grows = false, false
@@ -218,7 +221,7 @@ func (u *underway) dismiss(now time.Time) (orders []Order) {
 		}
 	}
 	for _, id := range u.ids() {
-		if c := u.chunks[id]; c.lingers && !c.started.IsZero() && len(c.left) <= 1 {
+		if c := u.chunks[id]; c.mayWait() {
 			orders = append(orders, c.dismiss())
 		}
 	}

@@ -120,7 +120,7 @@ func (q *Queue) Opened(id labmesh.WorkerID, s Share, now time.Time) *Chunk {
 func (q *Queue) Next(now time.Time) (orders []Order) {
 	q.guess(now)
 	change := rebalance{q, newPlan(q, now), now}
-	orders = slices.Concat(change.recall(), change.balance())
+	orders = slices.Concat(change.recall(), change.yield(), change.balance())
 	if len(orders) == 0 && !q.backlog.more() {
 		orders = q.out.dismiss(now)
 	}

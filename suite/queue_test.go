@@ -403,3 +403,25 @@ func TestASmallSuiteIsBegunAsAWhole(t *testing.T) {
 		}
 	}
 }
+
+// TestAnIdleInterpreterMakesRoomForAChunkThatWaits: another suite may hold the other slot, and wait for this one.
+func TestAnIdleInterpreterMakesRoomForAChunkThatWaits(t *testing.T) {
+	t.Parallel()
+	q := suite.New(casesOf("a", "b", "c"), suite.Options{Divisible: true})
+	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 2, Speed: 1}})
+	shares := suite.Openings(2, 100, false)
+	q.Opened("w1", shares[0], start) // it has all cases, and gets no slot
+	idle := q.Opened("w1", shares[1], start)
+	q.Started(idle.ID, start)
+	dismissed := func(after time.Duration) bool {
+		return slices.ContainsFunc(q.Next(start.Add(after)), func(o suite.Order) bool {
+			return o.Release == idle.ID && slices.Equal(o.Cases, []string{labmesh.NothingMore})
+		})
+	}
+	if dismissed(100 * time.Millisecond) {
+		t.Error("it is dismissed while the other may be about to begin")
+	}
+	if !dismissed(500 * time.Millisecond) {
+		t.Error("it keeps its slot")
+	}
+}

@@ -81,6 +81,21 @@ func (r rebalance) recall() (orders []Order) {
 	return orders
 }
 
+// yield ends interpreters that wait for more cases while a chunk waits for a slot of their worker. Other tasks have the
+// other slots: two suites could each hold one, idle, and wait for the other's.
+func (r rebalance) yield() (orders []Order) {
+	waits := map[*worker]bool{}
+	for _, c := range r.q.out.chunks {
+		waits[c.worker] = waits[c.worker] || c.started.IsZero() && !c.recalled && r.now.Sub(c.handed) >= balanceAfter
+	}
+	for _, id := range r.q.out.ids() {
+		if c := r.q.out.chunks[id]; waits[c.worker] && c.mayWait() && c.asked.IsZero() {
+			orders = append(orders, c.dismiss())
+		}
+	}
+	return orders
+}
+
 // balance has the slots that would be done last leave something to one that nothing waits for: a chunk
 // that has not begun, or cases of the one that runs.
 func (r rebalance) balance() []Order {
