@@ -36,6 +36,7 @@ linters:
     - nonamedreturns # names of results are documentation, and deferred closes need them
     - paralleltest # a test that measures or owns the machine stays alone
     - tagliatelle # names on the wire are fixed by the contract
+    - tagalign # json comes first, whatever the alphabet says
     - testpackage # tests of the inside of a room are in it
     - varnamelen
     - whitespace
@@ -87,6 +88,14 @@ linters:
     errcheck:
       exclude-functions:
         - (*database/sql.Tx).Rollback # after a commit it has nothing to do
+        - (*bufio.Writer).WriteString # Flush returns the first error
+        - (*bufio.Writer).WriteByte
+    gocritic:
+      disabled-checks: [appendAssign, ifElseChain] # both are often the plainest way to say it
+    modernize:
+      disable:
+        - stringsbuilder # a few words are joined more plainly by +
+        - slicesbackward # its fix turns writes to an element into writes to a copy
     sloglint:
       static-msg: true
       no-global: all

@@ -21,7 +21,7 @@ func TestCountFrom(t *testing.T) {
 			t.Errorf("%s became %+v", c.message, e)
 		}
 	}
-	if err := errors.New("x"); api.CountFrom(1, err) != err || api.CountFrom(1, nil) != nil { //nolint:errorlint // the same one
+	if err := errors.New("x"); api.CountFrom(1, err) != err || api.CountFrom(1, nil) != nil {
 		t.Error("another error was changed")
 	}
 }

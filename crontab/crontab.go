@@ -132,7 +132,7 @@ func (l *Line) from(first time.Time) iter.Seq[time.Time] {
 			}
 			for hour := range l.hours.all {
 				for minute := range l.minutes.all {
-					if at := day.Add(hour*time.Hour + minute*time.Minute); !at.Before(first) && !yield(at) {
+					if at := day.Add(hour*time.Hour + minute*time.Minute); !at.Before(first) && !yield(at) { //nolint:durationcheck // hour and minute are counts
 						return
 					}
 				}

@@ -64,7 +64,7 @@ func TestAMemberFindsARenumberedMeshByAnInvite(t *testing.T) {
 		t.Fatal(invite)
 	}
 	cmd := second.Command(within(t, time.Minute), "up", "--port", "0", "--mesh-listen", "/ip4/127.0.0.1/tcp/0", "--no-work", "--join", "-")
-	cmd.Stdin = strings.NewReader(invite[strings.Index(invite, "labmesh1:"):])
+	cmd.Stdin = strings.NewReader(invite[max(strings.Index(invite, "labmesh1:"), 0):])
 	var log strings.Builder
 	cmd.Stderr = &log
 	must.Do(t, cmd.Start())

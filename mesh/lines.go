@@ -65,7 +65,7 @@ func (l Lines) heard(node labmesh.NodeID) bool {
 
 // Bears is how many nodes may be lost, whichever they are, while the voters can still decide. Where that is
 // none, fatal are the nodes each of which must not be lost.
-func (l Lines) Bears(voters []labmesh.NodeID) (any int, fatal []labmesh.NodeID) {
+func (l Lines) Bears(voters []labmesh.NodeID) (losses int, fatal []labmesh.NodeID) {
 	var matter []labmesh.NodeID // whose loss may change something
 	for node, h := range l {
 		if h.Advert.Relays || slices.Contains(voters, node) {
@@ -81,9 +81,9 @@ func (l Lines) Bears(voters []labmesh.NodeID) (any int, fatal []labmesh.NodeID) 
 	if len(fatal) > 0 {
 		return 0, fatal
 	}
-	for any = 1; any < len(voters)/2 && l.bears(voters, matter, nil, any+1); any++ {
+	for losses = 1; losses < len(voters)/2 && l.bears(voters, matter, nil, losses+1); losses++ {
 	}
-	return any, nil
+	return losses, nil
 }
 
 // bears says whether the voters can decide whichever n more nodes are lost.

@@ -113,7 +113,7 @@ func (r *Run) Verdict() string {
 		passed = " completed"
 	}
 	uncollected := english.Plural(len(r.Errors), "file", "") + " could not be collected"
-	text := ""
+	var text string
 	switch {
 	case c.Bad > 0:
 		text = r.some(c.Bad) + " failed" + r.news()

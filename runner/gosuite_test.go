@@ -263,7 +263,7 @@ func TestGoPackagesShareARun(t *testing.T) {
 	if err != nil || len(runs) != 3 || len(got.order) != 10 || !got.outcome.OK {
 		t.Errorf("%d runs of Go for a, b with d, and c\n%swant\n%s", len(runs), got.verdicts(), want)
 	}
-	for _, line := range strings.Split(strings.TrimSpace(want), "\n") {
+	for line := range strings.SplitSeq(strings.TrimSpace(want), "\n") {
 		if !strings.Contains(got.verdicts(), line+"\n") {
 			t.Errorf("%s is missing", line)
 		}

@@ -6,6 +6,7 @@ import (
 	"go/token"
 	"go/types"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -97,7 +98,7 @@ func number(e ast.Expr) bool {
 		return (e.Kind == token.INT || e.Kind == token.FLOAT) && e.Value != "0" && e.Value != "1"
 	case *ast.SelectorExpr:
 		x, ok := e.X.(*ast.Ident)
-		return ok && x.Name == "time" && strings.Contains(" Nanosecond Microsecond Millisecond Second Minute Hour ", " "+e.Sel.Name+" ")
+		return ok && x.Name == "time" && slices.Contains(strings.Fields("Nanosecond Microsecond Millisecond Second Minute Hour"), e.Sel.Name)
 	}
 	return false
 }

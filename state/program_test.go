@@ -19,7 +19,7 @@ func learning() *mesh {
 func (m *mesh) ends(t *testing.T, id labmesh.TaskID, program string, seconds float64) {
 	t.Helper()
 	cmds := []labmesh.Command{
-		labmesh.SubmitTask{ID: id, Spec: &labmesh.Spec{Kind: labmesh.Custom, Config: []byte(fmt.Sprintf("%q", program))}},
+		labmesh.SubmitTask{ID: id, Spec: &labmesh.Spec{Kind: labmesh.Custom, Config: fmt.Appendf(nil, "%q", program)}},
 		labmesh.PlaceTask{ID: id, Attempt: 1, Worker: "w1", Program: program},
 		labmesh.FinishTask{ID: id, Attempt: 1, Worker: "w1", Outcome: labmesh.Outcome{OK: true, Seconds: seconds, Metrics: []byte(`{"max_rss_mb":100}`)}},
 	}

@@ -75,9 +75,8 @@ type fixedLog struct {
 		Write([]byte) (int, error)
 		Sum([]byte) []byte
 	}
-	tasks   int
-	did     map[string]int // how often something happened that this log is there for
-	refused int
+	tasks int
+	did   map[string]int // how often something happened that this log is there for
 }
 
 func newFixedLog(level int) *fixedLog {

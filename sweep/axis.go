@@ -57,7 +57,7 @@ func members(raw json.RawMessage) (out []member, err error) {
 // text is a value as it was typed: a text, a number or a truth value.
 func text(raw json.RawMessage) (string, bool) {
 	switch raw = bytes.TrimSpace(raw); {
-	case len(raw) == 0 || bytes.IndexByte([]byte("{[n"), raw[0]) >= 0:
+	case len(raw) == 0 || strings.IndexByte("{[n", raw[0]) >= 0:
 		return "", false
 	case raw[0] == '"':
 		var s string

@@ -8,6 +8,7 @@ package sweep
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -103,9 +104,7 @@ func (p *Plan) with(values []string, read func(json.RawMessage) (labmesh.Spec, e
 			labels[name] = label(values[i])
 		}
 	}
-	for name, value := range s.Labels {
-		labels[name] = value
-	}
+	maps.Copy(labels, s.Labels)
 	s.Labels = labels
 	api.Place(&s)
 	return s, nil

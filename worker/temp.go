@@ -156,8 +156,8 @@ func lockOwn(dir string, kind portable.Lock) (*os.File, error) {
 // tempPlaces are where everybody has temporary files, as the environment of this process and the system say.
 func tempPlaces() (places []string) {
 	for _, place := range []string{os.Getenv("TMPDIR"), "/tmp", "/var/tmp"} {
-		if real, err := filepath.EvalSymlinks(place); err == nil && filepath.IsAbs(real) && !slices.Contains(places, real) {
-			places = append(places, real)
+		if resolved, err := filepath.EvalSymlinks(place); err == nil && filepath.IsAbs(resolved) && !slices.Contains(places, resolved) {
+			places = append(places, resolved)
 		}
 	}
 	return places

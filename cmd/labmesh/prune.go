@@ -178,12 +178,13 @@ func planSays(p *api.PrunePlan) string {
 	if p.Tasks == 0 {
 		return fmt.Sprintf("Nothing to prune: no task that ended before %s may go.", p.What.Before.Local().Format(time.DateTime))
 	}
-	rows, days := 0, ""
+	rows := 0
 	for _, n := range p.Rows {
 		rows += n
 	}
 	first, last := p.Oldest.Local().Format(time.DateOnly), p.Newest.Local().Format(time.DateOnly)
-	if days = "on " + first; first != last {
+	days := "on " + first
+	if first != last {
 		days = "from " + first + " to " + last
 	}
 	return fmt.Sprintf("%s, which ended %s: %s, about %s in the ledger of each node.",

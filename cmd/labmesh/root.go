@@ -127,7 +127,7 @@ func plainly(err error) error {
 	if !errors.As(err, &wrong) {
 		return err
 	}
-	should := ""
+	var should string
 	switch wrong.GetFlag().Value.Type() {
 	case "duration":
 		should = "a time with its unit, such as 90s, 5m, 2h or 7d"

@@ -189,7 +189,7 @@ func (m *runMany) cancelWith(ctx, work context.Context, stop func(), ids []labme
 func (m *runMany) follow(work context.Context, gone func()) (end func(ctx context.Context, drain bool) error) {
 	room := make(chan struct{}, manyFollowed)
 	ends := make([]func(context.Context, bool) error, len(m.jobs))
-	stdout := io.Writer(m.a.out)
+	stdout := m.a.out
 	if m.a.json {
 		stdout = m.a.err
 	}

@@ -48,7 +48,7 @@ func runTask(ctx context.Context, a *app, c *client.Client, spec labmesh.Spec, p
 	defer gone()
 	cancelled := cancelWith(ctx, work, a, stop, c, id)
 	defer cancelled()
-	stdout := io.Writer(a.out)
+	stdout := a.out
 	if a.json {
 		stdout = a.err
 	}
@@ -176,7 +176,7 @@ func copyOutput(work context.Context, a *app, c *client.Client, id labmesh.TaskI
 			}
 		}
 		if said.missing() {
-			errs = append(errs, errMissing)
+			return errors.Join(errs[0], errs[1], errMissing)
 		}
 		return errors.Join(errs...)
 	}

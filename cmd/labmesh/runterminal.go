@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/signal"
 	"strings"
@@ -38,9 +39,7 @@ func (a *app) inTerminal(spec *labmesh.Spec) error {
 			env[name] = v
 		}
 	}
-	for name, v := range spec.Env {
-		env[name] = v
-	}
+	maps.Copy(env, spec.Env)
 	spec.Env = env
 	return nil
 }

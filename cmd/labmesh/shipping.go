@@ -139,10 +139,10 @@ func (s *shipping) send(ctx context.Context, a *app, c *client.Client, dir strin
 		}
 	}
 	opts.Private = func(p string) { private = append(private, p) }
-	clear := opts.Begin
+	begin := opts.Begin
 	opts.Begin = func() {
-		if clear != nil {
-			clear()
+		if begin != nil {
+			begin()
 		}
 		notePrivate(a, private)
 	}

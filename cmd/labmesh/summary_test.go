@@ -96,6 +96,7 @@ CREATE TABLE test_results(id BIGINT, suite VARCHAR, task_id VARCHAR, "try" INTEG
 		must.Do(t, rows.Scan(&text))
 		all = append(all, []any{text})
 	}
+	must.Do(t, rows.Err())
 	past := must.Get(pastFrom(all))(t)
 	for name, want := range map[string]report.Past{
 		"a": {Runs: 5, Median: 3, Longest: 5},

@@ -3,6 +3,7 @@ package probe
 import (
 	"context"
 	"errors"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -69,9 +70,7 @@ func tools(ctx context.Context, environ []string, as *portable.Credential) (foun
 		})
 	}
 	asking.Wait()
-	for name, v := range series(found["python3"], environ) {
-		found[name] = v
-	}
+	maps.Copy(found, series(found["python3"], environ))
 	late = slices.DeleteFunc(late, func(name string) bool { _, ok := found[name]; return ok }) // another interpreter did
 	return found, late
 }

@@ -136,7 +136,7 @@ func TestWhoIsLateOnceIsNotGone(t *testing.T) {
 		w := probe.NewWatch(probe.Config{Environ: []string{"PATH=/nonesuch"}, Root: "/nonesuch"}, "", nil)
 		for _, wait := range []time.Duration{20 * time.Second, 40 * time.Second, 80 * time.Second} {
 			seen, began := w.Look(t.Context()), time.Now()
-			if first := wait == 20*time.Second; w.Late() != first || w.Late() != first {
+			if first := wait == 20*time.Second; w.Late() != first || w.Late() != first { //nolint:staticcheck // the second call must say the same
 				t.Errorf("after a wait of %s: what was known counts: %v", wait, !first)
 			}
 			if !w.Await(t.Context(), seen) || time.Since(began) < wait || time.Since(began) > wait+30*time.Second {
@@ -154,7 +154,7 @@ func TestWhoIsLateOnceIsNotGone(t *testing.T) {
 	look := func(whole bool) string {
 		return probe.Remember(t.Context(), file, "key", false, func(before string) (string, bool) { asked++; return before + "x", whole })
 	}
-	if look(true) != "x" || look(true) != "x" || asked != 1 {
+	if look(true) != "x" || look(true) != "x" || asked != 1 { //nolint:staticcheck // the second call must not ask again
 		t.Errorf("asked %d times", asked)
 	}
 	must.Do(t, os.Remove(file))

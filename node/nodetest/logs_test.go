@@ -158,7 +158,7 @@ func TestAnOutputIsReadBackward(t *testing.T) {
 			}
 			for from.Offset > 0 {
 				var piece string
-				if piece, from, upto = read(node, httpapi.LogRequest{Tail: 100, Before: from}); piece == "" {
+				if piece, from, _ = read(node, httpapi.LogRequest{Tail: 100, Before: from}); piece == "" {
 					t.Fatalf("nothing before %v", from)
 				}
 				last = piece + last

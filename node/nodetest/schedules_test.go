@@ -66,7 +66,7 @@ func TestAScheduleOutlivesItsLeader(t *testing.T) {
 			t.Errorf("run by hand: %v", err)
 		}
 		s, err := old.Service().PauseSchedule(t.Context(), by, "never", false)
-		if err != nil || s.Next.Sub(time.Now()) > time.Minute || !s.Next.After(time.Now()) {
+		if err != nil || time.Until(s.Next) > time.Minute || !s.Next.After(time.Now()) {
 			t.Errorf("resumed, it goes on at %s: %v", s.Next, err)
 		}
 		m.Stop(t)

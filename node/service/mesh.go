@@ -146,8 +146,8 @@ func bears(st *api.Status, lines mesh.Lines, view state.View) {
 	if survives == 0 {
 		return // which is so whatever the lines are
 	}
-	any, fatal := lines.Bears(st.Voters)
-	survives = min(survives, any)
+	losses, fatal := lines.Bears(st.Voters)
+	survives = min(survives, losses)
 	for _, node := range fatal {
 		why := "too few voters reach each other without it"
 		if a, b, parted := lines.Parted(st.Voters, node); parted {

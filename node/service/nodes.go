@@ -49,8 +49,7 @@ func (s *Mesh) LookAgain(ctx context.Context, name string) ([]string, error) {
 		return nil, labmesh.Refuse(labmesh.Conflict, "worker %s is a light one: it looks again by itself, within a minute of a change", name)
 	}
 	node, ok := nodeNamed(s.log.View(), name)
-	switch {
-	case !ok:
+	if !ok {
 		return nil, labmesh.Refuse(labmesh.NotFound, "no node or worker %s", name)
 	}
 	return s.look(ctx, node)

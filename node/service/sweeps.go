@@ -12,9 +12,6 @@ import (
 // sweeps tells of sweeps, and ends them.
 type sweeps struct{ log Log }
 
-// sweepName is what a sweep is called that has no name.
-const sweepName = "sweep"
-
 // cancelsMax is how many tasks one entry of the log cancels.
 const cancelsMax = 1000
 

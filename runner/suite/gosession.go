@@ -180,7 +180,7 @@ func (s *goSession) end(t *goTest, top string, e goEvent) {
 	if e.Test != top {
 		if id, ok := s.want[e.Test]; ok { // a subtest that was asked for by itself
 			v.id = id
-			for _, sub := range real(t.subs, v) {
+			for _, sub := range withoutStaged(t.subs, v) {
 				if strings.HasPrefix(sub.name, e.Test+"/") {
 					s.c.record(sub)
 				}
@@ -219,7 +219,7 @@ func (s *goSession) finish(t *goTest, top string, v verdict) {
 		return
 	}
 	s.repeats.fine[top] = !v.verdict.Bad()
-	v.id, t.subs = id, real(t.subs, v)
+	v.id, t.subs = id, withoutStaged(t.subs, v)
 	if s.repeats.waits(v) {
 		s.repeats.hold(top, t.subs, v)
 		return
@@ -230,9 +230,9 @@ func (s *goSession) finish(t *goTest, top string, v verdict) {
 	s.say(v)
 }
 
-// real leaves out failures that a test which did not fail has within it: Go fails the test around a subtest that fails.
+// withoutStaged leaves out failures that a test which did not fail has within it: Go fails the test around a subtest that fails.
 // They are of tests that it ran on purpose, as libraries do that test how they report failures.
-func real(subs []verdict, top verdict) []verdict {
+func withoutStaged(subs []verdict, top verdict) []verdict {
 	if top.verdict.Bad() {
 		return subs
 	}

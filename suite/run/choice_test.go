@@ -12,7 +12,7 @@ import (
 func TestWhatComesFirst(t *testing.T) {
 	t.Parallel()
 	var cases []suite.Case
-	for _, id := range strings.Fields("a::1 a::2 b::1 b::new c::1 d::new") {
+	for id := range strings.FieldsSeq("a::1 a::2 b::1 b::new c::1 d::new") {
 		file, name, _ := strings.Cut(id, "::")
 		cases = append(cases, suite.Case{ID: id, File: file, Name: name})
 	}

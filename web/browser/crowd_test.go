@@ -39,7 +39,7 @@ func crowd(ctx context.Context, t *testing.T, n *lab.Node, workers int, while ti
 
 // attend is one socket of a light worker: it runs one task.
 func attend(ctx context.Context, n *lab.Node, id string, while time.Duration, arrived func()) error {
-	c, _, err := websocket.Dial(ctx, n.URL()+"/ws", nil) //nolint:bodyclose // the package sees to it
+	c, _, err := websocket.Dial(ctx, n.URL()+"/ws", nil)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package browser_test
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -144,7 +145,7 @@ func resident(t *testing.T, pid int) int64 {
 func stat(t *testing.T, pid int) []string {
 	t.Helper()
 	data := must.Get(os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid)))(t)
-	return strings.Fields(string(data[strings.LastIndexByte(string(data), ')')+1:]))
+	return strings.Fields(string(data[bytes.LastIndexByte(data, ')')+1:]))
 }
 
 func number(t *testing.T, s string) float64 {

@@ -340,10 +340,3 @@ func TestOldCopiesAreSwept(t *testing.T) {
 		t.Error(err)
 	}
 }
-
-// dialer reaches the one keeper there is.
-type dialer string
-
-func (d dialer) Dial(ctx context.Context, _ labmesh.NodeID) (net.Conn, error) {
-	return new(net.Dialer).DialContext(ctx, "tcp", string(d))
-}

@@ -117,12 +117,12 @@ func testFiles(dir string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		looked, seen := 0, map[string]bool{}
 		for dirs := []string{dir}; len(dirs) > 0; dirs = dirs[1:] {
-			real, err := filepath.EvalSymlinks(dirs[0])
-			if err != nil || seen[real] {
+			resolved, err := filepath.EvalSymlinks(dirs[0])
+			if err != nil || seen[resolved] {
 				continue
 			}
-			seen[real] = true
-			list, _ := os.ReadDir(real) // what cannot be read is not looked at
+			seen[resolved] = true
+			list, _ := os.ReadDir(resolved) // what cannot be read is not looked at
 			for _, d := range list {
 				file, name := filepath.Join(dirs[0], d.Name()), d.Name()
 				if looked++; looked > testFilesLooked {
