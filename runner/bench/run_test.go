@@ -483,9 +483,9 @@ func TestBadTasksAreRefused(t *testing.T) {
 		`{"model":"x","runner":["no-such-runner"]}`:               {labmesh.CauseProgram, "no-such-runner"},
 		`{"model":"x","runner":["true"],"env":{"LABMESH_X":"1"}}`: {labmesh.CauseConfig, "LABMESH_X"},
 		`{"model":"x","runner":["true"]}`:                         {labmesh.CauseExit, "exit code 0 before it was done"},
-		`{"model":"x","runner":["yes"],"silence_seconds":0.3}`:    {labmesh.CauseTimeout, `said nothing for too long; it printed "run", which is no event`},
-		`{"model":"x","runner":["yes"]}`:                          {labmesh.CauseExit, `a flood of text where its events belong; it printed "run"`},
-		`{"model":"x","runner":["echo","1 ms"]}`:                  {labmesh.CauseExit, `before it was done; it printed "1 ms run", which is no event`},
+		`{"model":"x","runner":["sh","-c","while echo $0; do sleep 0.01; done"],"silence_seconds":1}`: {labmesh.CauseTimeout, `said nothing for too long; it printed "run", which is no event`},
+		`{"model":"x","runner":["yes"]}`:         {labmesh.CauseExit, `a flood of text where its events belong; it printed "run"`},
+		`{"model":"x","runner":["echo","1 ms"]}`: {labmesh.CauseExit, `before it was done; it printed "1 ms run", which is no event`},
 	} {
 		task := l.task("bad", "")
 		task.Spec.Config = json.RawMessage(config)
