@@ -226,8 +226,11 @@ func ClearTemp(at string) {
 }
 
 // removeMarkLast removes a directory. Its link [tempOf] goes last: if the removal fails or its process is killed, the
-// next node finds the rest by that link.
+// next node finds the rest by that link. It is for the directory of all attempts.
 func removeMarkLast(dir string) error {
+	if info, err := os.Lstat(dir); err != nil || !info.IsDir() {
+		return os.RemoveAll(dir) // a link is not followed
+	}
 	entries, _ := os.ReadDir(dir) // RemoveAll says why it cannot be read
 	for _, e := range entries {
 		if e.Name() == tempOf {
@@ -283,7 +286,7 @@ func removeTemp(logger *slog.Logger, dirs ...string) {
 		if dir == "" {
 			continue
 		}
-		if err := removeMarkLast(dir); err != nil {
+		if err := os.RemoveAll(dir); err != nil {
 			logger.Warn("temporary files not removed", "dir", dir, "err", err)
 		}
 	}

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"log/slog"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -130,5 +131,17 @@ func TestTheMarkOfTemporaryFilesGoesLast(t *testing.T) {
 	}
 	if left, _ := os.ReadDir(got.dir); len(left) > 0 {
 		t.Errorf("%d entries are left", len(left))
+	}
+}
+
+// TestALinkInPlaceOfTemporaryFilesIsNotFollowed: a program may have put it there.
+func TestALinkInPlaceOfTemporaryFilesIsNotFollowed(t *testing.T) {
+	t.Parallel()
+	data, link := filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "1")
+	must.Do(t, os.WriteFile(data, nil, 0o600))
+	must.Do(t, os.Symlink(filepath.Dir(data), link))
+	removeTemp(slog.New(slog.DiscardHandler), link)
+	if there(link) || !there(data) {
+		t.Errorf("the link is there: %v; the file behind it: %v", there(link), there(data))
 	}
 }

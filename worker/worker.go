@@ -209,8 +209,10 @@ func (w *Worker) Run(ctx context.Context) error {
 	attempts.Wait()
 	w.dropping.Wait()
 	w.handBack()
-	if !w.detached.Load() {
-		removeTemp(w.cfg.Logger, w.dirs.temp.dir)
+	if dir := w.dirs.temp.dir; dir != "" && !w.detached.Load() {
+		if err := removeMarkLast(dir); err != nil {
+			w.cfg.Logger.Warn("temporary files not removed", "dir", dir, "err", err)
+		}
 	}
 	if w.cfg.Farewell != nil && why == ErrShutdown { //nolint:errorlint // as above
 		w.reports.add(w.cfg.Farewell, 0)
