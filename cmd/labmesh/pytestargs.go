@@ -55,8 +55,7 @@ var pytestOptions = map[string]pytestOption{
 	"--lfnf": {kind: ours, value: true}, "--last-failed-no-failures": {kind: ours, value: true},
 	"--setup-only": {refused, false, noTests}, "--setup-plan": {refused, false, noTests}, "--fixtures": {refused, false, noTests}, "--funcargs": {refused, false, noTests}, "--fixtures-per-test": {refused, false, noTests},
 	"--markers": {refused, false, noTests}, "--cache-show": {refused, false, noTests}, "--version": {refused, false, noTests}, "-V": {refused, false, noTests}, "--help": {refused, false, noTests}, "-h": {refused, false, noTests},
-	"--keep-duplicates": {refused, false, "each test of a suite runs once: run it twice to run all twice"},
-	"--rootdir":         {refused, true, "tests are called as seen from the root of what goes to the workers: --bundle names another"},
+	"--rootdir": {refused, true, "tests are called as seen from the root of what goes to the workers: --bundle names another"},
 }
 
 // word is an option as it was given, with its value, or anything else.
