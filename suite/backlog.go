@@ -88,6 +88,19 @@ func (b *backlog) wait(items ...*item) {
 	b.stale = true
 }
 
+// inOrder are some of the cases that wait for their first run, in the order of the suite.
+func (b *backlog) inOrder(which func(*item) bool) (items []*item) {
+	for i := range b.groups {
+		for _, it := range b.groups[i].waiting {
+			if which(it) {
+				items = append(items, it)
+			}
+		}
+	}
+	slices.SortFunc(items, func(x, y *item) int { return cmp.Compare(x.number, y.number) })
+	return items
+}
+
 // retry has a case be tried again.
 func (b *backlog) retry(it *item) {
 	it.at = retrying

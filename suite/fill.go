@@ -1,7 +1,6 @@
 package suite
 
 import (
-	"cmp"
 	"math"
 	"slices"
 	"unicode/utf8"
@@ -24,6 +23,8 @@ func (p *plan) fill(s slot) (items []*item, try int) {
 	switch {
 	case s.grows():
 		return p.onward(s), 1
+	case q.opts.Parallel == 1 && q.opts.Divisible && q.opts.Together == "":
+		return p.all(), 1
 	case q.opts.Together != "":
 		return p.whole(s), 1
 	case q.opts.Start > 0:
@@ -123,6 +124,17 @@ func configBytes(c *Case) int {
 	return n
 }
 
+// all fills a chunk with what waits, from the beginning of the suite: where one runs at a time, nothing is gained by more of them.
+func (p *plan) all() []*item {
+	f := &filler{goal: math.Inf(1), room: chunkBytesMax}
+	for _, it := range p.q.backlog.inOrder(func(*item) bool { return true }) {
+		if !f.take(it) {
+			break
+		}
+	}
+	return f.items
+}
+
 // whole fills a chunk with whole groups, the longest first.
 func (p *plan) whole(s slot) []*item {
 	order := p.q.backlog.by((*group).total)
@@ -143,18 +155,10 @@ func (p *plan) whole(s slot) []*item {
 // takes a large part of the time that is left comes first, and what is before it is for others.
 func (p *plan) onward(s slot) []*item {
 	after := s.last.reach()
-	var later []*item
-	for i := range p.q.backlog.groups {
-		for _, it := range p.q.backlog.groups[i].waiting {
-			if it.number > after && p.allowed(s, it) {
-				later = append(later, it)
-			}
-		}
-	}
+	later := p.q.backlog.inOrder(func(it *item) bool { return it.number > after && p.allowed(s, it) })
 	if len(later) == 0 {
 		return nil
 	}
-	slices.SortFunc(later, func(a, b *item) int { return cmp.Compare(a.number, b.number) })
 	goal, _ := p.goal(s)
 	longest := 0
 	for i, it := range later {

@@ -425,3 +425,13 @@ func TestAnIdleInterpreterMakesRoomForAChunkThatWaits(t *testing.T) {
 		t.Error("it keeps its slot")
 	}
 }
+
+// TestOneAtATimeIsOneChunk: the slots that must stay idle take nothing from it.
+func TestOneAtATimeIsOneChunk(t *testing.T) {
+	t.Parallel()
+	list, truths := issueSuite(20, 400, 60)
+	m := &model{q: suite.New(list, suite.Options{Divisible: true, Parallel: 1}), cases: truths, workers: machines(0.35, 1, 1, 1), latency: 0.03}
+	if must.Do(t, m.run()); len(m.chunks) != 1 {
+		t.Errorf("%d chunks", len(m.chunks))
+	}
+}

@@ -102,6 +102,9 @@ func (r rebalance) balance() []Order {
 	if r.q.verdicts.stopped != "" || len(r.q.backlog.retries) > 0 || r.q.backlog.waiting() > 0 {
 		return nil
 	}
+	if most := r.q.opts.Parallel; most > 0 && len(r.q.out.chunks) >= most {
+		return nil // the slots that are idle are to stay so
+	}
 	for _, c := range r.q.out.chunks {
 		if c.recalled || !c.asked.IsZero() && r.now.Sub(c.asked) < releaseWait {
 			return nil // what comes back may do
