@@ -121,8 +121,6 @@ func (r Report) className(file string) string {
 	if r.Package != nil {
 		return r.Package(file)
 	}
-	for _, ext := range []string{".py", ".go"} {
-		file = strings.TrimSuffix(file, ext)
-	}
+	file = strings.TrimSuffix(file, ".py")
 	return strings.ReplaceAll(strings.Trim(strings.TrimPrefix(file, "./"), "/"), "/", ".")
 }
