@@ -411,6 +411,8 @@ func TestPythonSuitesEndAsTheyDoAlone(t *testing.T) {
 		"no cache, and warnings as errors": {suite.Pytest, map[string]string{"pytest.ini": "[pytest]\naddopts = -p no:cacheprovider\nfilterwarnings = error\n", "test_a.py": "def test_a(): pass\n"}, ""},
 		"a hook that has the last word": {suite.Pytest, map[string]string{"test_a.py": "def test_a(): pass\ndef test_b(): assert 0\n",
 			"conftest.py": "import pytest\n@pytest.hookimpl(hookwrapper=True, tryfirst=True)\ndef pytest_collection_modifyitems(items):\n    yield\n    del items[1:]\n"}, ""},
+		"what unittest takes for a module, and -k": {suite.Unittest, map[string]string{"test-old.py": "assert 0\n", "test_a.old.py": "assert 0\n", "test_a.py": "import unittest\nclass A(unittest.TestCase):\n" +
+			"    def test_a(self): pass\n    def test_b(self): pass\n    def made(self): self.fail()\ndef load_tests(loader, tests, pattern): return unittest.TestSuite([tests, A('made')])\n"}, "-c -k A.test_b"},
 		"nothing but skips": {suite.Pytest, map[string]string{"test_a.py": "import pytest\npytest.importorskip('no_such_library')\n"}, ""},
 		"what is not collected": {suite.Pytest, map[string]string{
 			"test_skips.py": "import pytest\npytest.skip('no device', allow_module_level=True)\n", "test_lacks.py": "import pytest\npytest.importorskip('no_such_library')\ndef test_a(): pass\n",

@@ -127,7 +127,11 @@ func TestAnXFailMarkExcusesNoFixtureThatOutlastsItsTest(t *testing.T) {
 	needPytest(t)
 	b := newBed(t)
 	const text = "import pytest\n@pytest.fixture(scope='module')\ndef db():\n    yield\n    raise OSError('gone')\n@pytest.mark.xfail\ndef test_a(db): assert 0\n@pytest.mark.xfail\ndef test_b(db): assert 0\n"
-	for id, want := range map[string]labmesh.TestVerdict{"test_a.py::test_a": labmesh.TestError, "test_a.py::test_b": labmesh.TestXFailed} {
-		b.run(t, b.attempt(t, map[string]string{"test_a.py": text}, suite.Config{Framework: suite.Pytest, Cases: []string{id}})).want(t, id, want, "")
+	tree := map[string]string{"test_a.py": text, "test_b.py": text + "def test_last(): pass\n", "test_c.py": strings.Replace(text, "@pytest.mark.xfail\ndef test_a(db): assert 0", "def test_a(db): pass", 1)}
+	for id, want := range map[string]labmesh.TestVerdict{
+		"test_a.py::test_a": labmesh.TestXFailed, "test_a.py::test_b": labmesh.TestXFailed, // the mark of the last test excuses it
+		"test_b.py::test_a": labmesh.TestError, "test_c.py::test_a": labmesh.TestPassed,
+	} {
+		b.run(t, b.attempt(t, tree, suite.Config{Framework: suite.Pytest, Cases: []string{id}})).want(t, id, want, "")
 	}
 }

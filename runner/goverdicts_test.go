@@ -52,6 +52,9 @@ func TestRunsOthers(t *testing.T) {
 	"shows":     {"fmt", "func TestShown(t *testing.T) {}\nfunc TestShows(t *testing.T) { fmt.Print(\"\\x16=== RUN   TestShown\\n\\x16--- FAIL: TestShown (0.00s)\\n\") }"},
 	"forges":    {"fmt", "func TestFine(t *testing.T) {}\nfunc TestForges(t *testing.T) { fmt.Print(\"\\x16--- PASS: TestForges (0.00s)\\n\"); t.Fail() }"},
 	"races":     {"", "func TestRaces(t *testing.T) { n, done := 0, make(chan bool); for range 2 { go func() { n++; done <- true }() }; <-done; <-done }\nfunc TestCalm(t *testing.T) {}"},
+	"asked":     {"flag", `func TestWhenNamed(t *testing.T) { if flag.Lookup("test.run").Value.String() == "" { t.Skip() }; t.Fail() }`},
+	"chooses":   {"flag", "func TestMain(m *testing.M) { flag.Parse(); flag.Set(\"test.run\", \"TestOne\"); m.Run() }\nfunc TestOne(t *testing.T) {}\nfunc TestOther(t *testing.T) { t.Fail() }"},
+	"blanks":    {"", "func Test_a_b(t *testing.T) { t.Fail() }\nfunc TestC(t *testing.T) {}\nfunc TestD(t *testing.T) { t.Fail() }"},
 	"twice":     {"fmt", "func TestVet(t *testing.T) { fmt.Printf(\"%d\\n\", \"x\") }"},
 }
 
@@ -70,6 +73,7 @@ func TestGoVerdictsAreThoseOfGo(t *testing.T) {
 		"all":              {nil, nil},
 		"some subtests":    {[]string{"subs", "parallel", "seeds"}, []string{"-run=TestSubs/^(a|#)|TestP3/g/b|TestSkips(Within|x)|FuzzBad/seed#1"}},
 		"all but some":     {[]string{"subs", "parallel", "says"}, []string{"-skip", "TestSubs/#|TestP2|TestSkipsAfter", "-short", "-v"}},
+		"after -args":      {[]string{"blanks", "asked"}, []string{"-args", "-test.run=a b|Test[CDW]", "-test.skip", "TestD"}},
 		"data races":       {[]string{"races", "same", "rounds"}, []string{"-race"}},
 		"in another order": {[]string{"subs", "says"}, []string{"-shuffle=7", "-count", "2", "-parallel=1"}},
 	} {
@@ -123,7 +127,7 @@ func compareWithGo(t *testing.T, names, args []string) {
 	}
 	bad := map[string]bool{}
 	for id, tc := range got.cases {
-		if _, known := tests[id]; !known && tc.Name != "" && !tc.Verdict.Bad() && packages[tc.File] != "fail" {
+		if _, known := tests[id]; !known && tc.Name != "" && !tc.Verdict.Bad() && packages[tc.File] != "fail" && id+string(tc.Verdict) != "./chooses::TestOther"+"skipped" {
 			t.Errorf("%s: %s, and go test does not know it", id, tc.Verdict)
 		}
 		bad[tc.File] = bad[tc.File] || tc.Verdict.Bad() && !tc.Quarantined

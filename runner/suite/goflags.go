@@ -35,7 +35,7 @@ type goFlags struct {
 	run, skip string   // the patterns of -run and -skip
 	profile   string   // where -coverprofile puts what was covered
 	dir       string   // of -outputdir, where that is put
-	rest      []string // all but -run and these, each with its value
+	rest      []string // all but these, each with its value
 	own       []string // what follows the package: -args, and what the tests define
 }
 
@@ -44,7 +44,7 @@ func splitArgs(args []string) (f goFlags) {
 	for i := 0; i < len(args); i++ {
 		arg := args[i]
 		if arg == "-args" || arg == "--args" {
-			f.own = args[i:]
+			f.takeOwn(args[i:])
 			break
 		}
 		name, value, has := goFlag(arg)
@@ -53,8 +53,8 @@ func splitArgs(args []string) (f goFlags) {
 			value, arg = args[i], arg+"="+args[i]
 		}
 		switch name {
-		case "v":
-			continue // -json says it too, and so that a test's output without a newline at its end does not hide how it ended
+		case "v", "json":
+			continue // -json says both, and so that a test's output without a newline at its end does not hide how it ended
 		case "run":
 			f.run = value
 			continue
@@ -66,10 +66,45 @@ func splitArgs(args []string) (f goFlags) {
 			continue
 		case "skip":
 			f.skip = value
+			continue
 		}
 		f.rest = append(f.rest, arg)
 	}
 	return f
+}
+
+// takeOwn takes -args and what follows. Flags of the package testing count there as they do before it.
+func (f *goFlags) takeOwn(args []string) {
+	for i := 0; i < len(args); i++ {
+		name, value, has := goFlag(args[i])
+		if !strings.HasPrefix(strings.TrimLeft(args[i], "-"), "test.") || !slices.Contains([]string{"run", "skip", "count", "cpu", "v"}, name) {
+			f.own = append(f.own, args[i])
+			continue
+		}
+		if !has && name != "v" && i+1 < len(args) {
+			i++
+			value = args[i]
+		}
+		switch name {
+		case "run":
+			f.run = value
+		case "skip":
+			f.skip = value
+		case "count", "cpu":
+			f.rest = append(f.rest, "-"+name+"="+value)
+		}
+	}
+}
+
+// goSteers are the flags by which a suite is collected, divided and summed up.
+var goSteers = strings.Fields("run skip count cpu failfast timeout cover covermode coverpkg coverprofile")
+
+// FromGoflags are the flags in a value of GOFLAGS that must be among the arguments for a suite to honour them.
+func FromGoflags(value string) []string {
+	return slices.DeleteFunc(strings.Fields(value), func(arg string) bool {
+		name, _, has := goFlag(arg)
+		return !slices.Contains(goSteers, name) || !has && slices.Contains(goValued, name)
+	})
 }
 
 // goFlag takes an argument apart; name is "" for one that is no flag.
@@ -107,9 +142,9 @@ func (f *goFlags) selects() []string {
 
 // repeat reports whether each test is run more than once.
 func (f *goFlags) repeat() bool {
-	_, count := f.value("count")
+	times, count := f.value("count")
 	_, cpu := f.value("cpu")
-	return count || cpu
+	return count && times != "1" || cpu
 }
 
 // covers reports whether it is asked what the tests cover.

@@ -105,6 +105,9 @@ func (c *goChunk) ownCache() bool { return c.a.Task.Spec.Requirements.Sandbox ==
 
 // chosen reports whether a test would be run by these flags.
 func (f goFlags) chosen(name string) bool {
+	if times, _ := f.value("count"); times == "0" {
+		return false
+	}
 	if f.run != "" && !slices.ContainsFunc(alternatives(f.run), func(levels []string) bool { return matches(levels[0], name) }) {
 		return false
 	}
@@ -113,7 +116,7 @@ func (f goFlags) chosen(name string) bool {
 
 // matches reports whether Go would find that a pattern fits a name. It refuses those that are no patterns itself.
 func matches(pattern, name string) bool {
-	re, err := regexp.Compile(pattern)
+	re, err := regexp.Compile(strings.Map(spaceless, pattern))
 	return err != nil || re.MatchString(name)
 }
 
@@ -222,10 +225,15 @@ func goPattern(root, p string, alone bool) (string, error) {
 		return "", fmt.Errorf("there is no %s here: check the path, and that the bundle holds it", p)
 	case !info.IsDir():
 		return "./" + path.Dir(dir), nil
-	case alone:
+	case alone || hidden(path.Base(dir)):
 		return "./" + dir, nil
 	}
 	return "./" + dir + "/...", nil
+}
+
+// hidden reports whether Go finds no package in a directory of this name, unless it is named without /... .
+func hidden(name string) bool {
+	return name != "." && strings.ContainsAny(name[:1], "._") || name == "testdata"
 }
 
 // goDir names the package in a directory.

@@ -32,12 +32,13 @@ const listMax = 10 * time.Minute
 type goAsked struct {
 	home     string
 	patterns []string            // of packages, from there
-	only     map[string][]string // by package: the tests of it that were asked for
+	only     map[string][]string // by package: the tests of it that were asked for; "" for all
 }
 
 // goPackage is what `go list` says of a package.
 type goPackage struct {
 	Dir, ImportPath           string
+	Match                     []string // the patterns that name it
 	TestGoFiles, XTestGoFiles []string
 	Error                     *struct{ Err string }
 
@@ -63,7 +64,7 @@ func (c *goChunk) collectGo(ctx context.Context) (labmesh.Outcome, error) {
 		}
 		m := modules[i]
 		m.patterns = append(m.patterns, rel)
-		if dir := goDir(path.Clean(pattern)); one && !slices.Contains(m.only[dir], name) {
+		if dir := goDir(path.Clean(pattern)); !slices.Contains(m.only[dir], name) {
 			m.only[dir] = append(m.only[dir], name)
 		}
 	}
@@ -113,8 +114,11 @@ func (c *goChunk) listGo(ctx context.Context, n int, m *goAsked) (list []collect
 			continue
 		}
 		asked, before := m.only[p.at], len(list)
-		if len(asked) == 0 {
-			asked = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !c.flags.chosen(name) })
+		if len(asked) == 0 || slices.Contains(asked, "") || slices.ContainsFunc(p.Match, func(pattern string) bool { return strings.HasSuffix(pattern, "...") }) {
+			asked = slices.Concat(names, slices.DeleteFunc(slices.Clone(asked), func(name string) bool {
+				top, _, _ := strings.Cut(name, "/")
+				return name == "" || slices.Contains(names, top)
+			}))
 		}
 		for _, name := range asked {
 			name = strings.Map(spaceless, name)
@@ -137,7 +141,7 @@ func (c *goChunk) listGo(ctx context.Context, n int, m *goAsked) (list []collect
 // goPackages asks Go which packages there are in the n-th module; why is what kept it from saying so.
 func (c *goChunk) goPackages(ctx context.Context, n int, m *goAsked) (packages []goPackage, why string, err error) {
 	file := c.file("packages." + strconv.Itoa(n))
-	args := slices.Concat([]string{"list", "-e", "-json=Dir,ImportPath,TestGoFiles,XTestGoFiles,Error"}, c.flags.selects(), unique(m.patterns))
+	args := slices.Concat([]string{"list", "-e", "-json=Dir,ImportPath,Match,TestGoFiles,XTestGoFiles,Error"}, c.flags.selects(), unique(m.patterns))
 	limited, cancel := context.WithTimeout(ctx, listMax)
 	defer cancel()
 	exit, err := c.m.Launch(limited, c.a, c.goInto(file, m.home, args))
@@ -184,6 +188,9 @@ func (c *goChunk) runRest(ctx context.Context, n int, home string, rest []goPack
 	args := []string{"test", "-json"}
 	if c.flags.run != "" {
 		args = append(args, "-run="+c.flags.run)
+	}
+	if c.flags.skip != "" {
+		args = append(args, "-skip="+c.flags.skip)
 	}
 	if most := aroundMax(&c.conf); most > 0 {
 		args = append(args, "-timeout="+most.String())

@@ -104,9 +104,9 @@ var (
 // runsAgain reports whether tests of the package in a directory run more than once: its TestMain runs all for each of several
 // databases, or until they pass, or two have one name, which package a and package a_test may have. It also reports whether there is a TestMain.
 func runsAgain(dir string) (again, main bool) {
-	of := map[string]string{}                                  // packages, by the names of their tests
-	files, _ := filepath.Glob(filepath.Join(dir, "*_test.go")) // a bad pattern finds none
-	for _, file := range files {
+	of := map[string]string{} // packages, by the names of their tests
+	for _, name := range goTestFiles(dir) {
+		file := filepath.Join(dir, name)
 		text, err := os.ReadFile(file)
 		if err != nil {
 			continue

@@ -65,6 +65,7 @@ func (r *goRun) add(dir string, cases []string) {
 	s := newGoSession(r.c, dir, cases)
 	s.events = r.events
 	s.repeats.again, s.repeats.main = runsAgain(filepath.Join(r.c.a.Work(), filepath.FromSlash(dir)))
+	s.chooses = choosesItself(filepath.Join(r.c.a.Work(), filepath.FromSlash(dir)))
 	s.repeats.again = s.repeats.again || r.c.flags.repeat()
 	if r.all = append(r.all, s); len(r.all) > 1 {
 		s.said.builds = r.all[0].said.builds // what does not build may be needed by several
@@ -98,14 +99,56 @@ func (c *goChunk) whole(dir string, cases []string) bool {
 		return false
 	}
 	at := filepath.Join(c.a.Work(), filepath.FromSlash(dir))
-	files, _ := filepath.Glob(filepath.Join(at, "*_test.go")) // a bad pattern finds none
-	for i := range files {
-		files[i] = filepath.Base(files[i])
-	}
+	files := goTestFiles(at)
 	names, err := GoTests(at, files)
-	return err == nil && len(files) > 0 && !slices.ContainsFunc(names, func(name string) bool {
+	return err == nil && len(files) > 0 && !choosesItself(at) && !slices.ContainsFunc(names, func(name string) bool {
 		return c.flags.chosen(name) && !slices.Contains(cases, dir+"::"+name)
 	}) && !slices.ContainsFunc(cases, func(id string) bool { return strings.Contains(id[len(dir):], "/") })
+}
+
+// goTestFiles are the names of the test files in a directory, for all systems.
+func goTestFiles(dir string) (names []string) {
+	list, _ := os.ReadDir(dir) // Go says best what is wrong
+	for _, e := range list {
+		if strings.HasSuffix(e.Name(), "_test.go") && !hidden(e.Name()) {
+			names = append(names, e.Name())
+		}
+	}
+	return names
+}
+
+var choiceFlag = regexp.MustCompile(`"test\.(run|skip)"`)
+
+// choosesItself reports whether the tests in a directory read or set the flags that choose tests, as those do that run only when -run names them.
+func choosesItself(dir string) bool {
+	return slices.ContainsFunc(goTestFiles(dir), func(name string) bool {
+		text, err := os.ReadFile(filepath.Join(dir, name))
+		return err == nil && choiceFlag.Match(text)
+	})
+}
+
+// choice are the flags that have just these cases run. Where the package looks at -run, that stays as it was given, and -skip names the other tests.
+func (r *goRun) choice(cases []string) []string {
+	c, s := r.c, r.all[0]
+	byRun := []string{"-run=" + runPattern(cases, c.flags.run)}
+	if c.flags.skip != "" {
+		byRun = append(byRun, "-skip="+c.flags.skip)
+	}
+	if !s.chooses || slices.ContainsFunc(cases, func(id string) bool {
+		return slices.Contains(c.conf.Paths, id) || strings.Contains(id[len(s.dirOf):], "/")
+	}) {
+		return byRun
+	}
+	at := filepath.Join(c.a.Work(), filepath.FromSlash(s.dirOf))
+	names, err := GoTests(at, goTestFiles(at))
+	if err != nil {
+		return byRun
+	}
+	skip := "^(" + quoted(slices.DeleteFunc(names, func(name string) bool { return s.want[name] != "" })) + ")$"
+	if c.flags.skip != "" {
+		skip += "|" + c.flags.skip
+	}
+	return []string{"-run=" + c.flags.run, "-skip=" + skip}
 }
 
 // args are those of the n-th run.
@@ -119,7 +162,7 @@ func (r *goRun) args(n int) []string {
 		packages = append(packages, pkg)
 	}
 	slices.Sort(cases)
-	args := []string{"test", "-json", "-count=1", "-run=" + runPattern(cases, r.c.flags.run)}
+	args := []string{"test", "-json", "-count=1"}
 	if len(r.all) > 1 {
 		args = append(args, "-p=1") // a chunk has one slot
 	}
@@ -129,7 +172,7 @@ func (r *goRun) args(n int) []string {
 	if r.c.conf.FailFast {
 		args = append(args, "-failfast")
 	}
-	return slices.Concat(args, r.c.coverArgs(n), packages, r.c.flags.rest, r.c.flags.own) // flags that the tests define are none of Go's
+	return slices.Concat(args, r.c.coverArgs(n), packages, r.choice(cases), r.c.flags.rest, r.c.flags.own) // flags that the tests define are none of Go's
 }
 
 // now is the package that Go is at.

@@ -55,6 +55,8 @@ type goSession struct {
 	pkg    string // its import path, where Go runs others besides
 	events string
 
+	chooses bool // the package reads or sets the flags that choose tests
+
 	said   goSaid
 	passed bool // it ended well, as Go has it
 
@@ -300,6 +302,8 @@ func (s *goSession) rest(why string, exit process.Exit) {
 	switch {
 	case s.ended > 0 && (!s.clean || s.c.conf.FailFast && s.bad > 0):
 		return // the program died, or stopped at a failure that does not count: they are still to run
+	case s.clean && s.chooses:
+		v.verdict, v.message = labmesh.TestSkipped, "its package chooses its tests itself, and leaves it out"
 	case s.clean:
 		v.message = "there is no such test now, or the arguments leave it out"
 	case s.passed:

@@ -27,7 +27,7 @@ var plugins embed.FS
 type plan struct {
 	Collect    bool     `json:"collect,omitempty"`
 	Paths      []string `json:"paths"`
-	Suite      []string `json:"suite,omitempty"` // the paths of the whole suite, which decide what configures it
+	Suite      []string `json:"suite,omitempty"` // the paths of the whole suite
 	Args       []string `json:"args,omitempty"`
 	Cases      []string `json:"cases,omitempty"`
 	Places     places   `json:"places,omitempty"` // of Cases that may have other names in this interpreter
@@ -52,6 +52,8 @@ type pyChunk struct {
 	*chunk
 	py   string // the interpreter
 	work *division
+
+	narrow bool // interpreters import the files of their cases alone: another file of the suite has ended one
 }
 
 func newPyChunk(c *chunk) *pyChunk {
@@ -105,7 +107,11 @@ func (c *pyChunk) planOf(n int, cases []string) plan {
 	if c.conf.Share != nil && n == 0 {
 		return plan{Paths: c.conf.Paths, Args: c.conf.Args, Share: c.conf.Share, Timeout: c.conf.CaseTimeout, FailFast: c.conf.FailFast, Quarantine: c.conf.Quarantine}
 	}
-	return plan{Paths: files(cases), Suite: c.conf.Paths, Args: c.conf.Args, Cases: cases, Places: c.placesOf(cases), Timeout: c.conf.CaseTimeout, FailFast: c.conf.FailFast, Quarantine: c.conf.Quarantine}
+	suite := c.conf.Paths
+	if c.narrow {
+		suite = nil
+	}
+	return plan{Paths: files(cases), Suite: suite, Args: c.conf.Args, Cases: cases, Places: c.placesOf(cases), Timeout: c.conf.CaseTimeout, FailFast: c.conf.FailFast, Quarantine: c.conf.Quarantine}
 }
 
 // placesOf are those of cases, as whoever collected them has found them.

@@ -269,6 +269,10 @@ func (s *session) conclude(exit process.Exit, err error) (more bool) {
 		s.say(s.running, labmesh.TestCrashed, 0, fmt.Sprintf("crashed while running %s: %s\n%s", s.running, how, s.stackText()))
 	}
 	s.from = -1 // what follows has no output of its own
+	if s.fellOverOthers() {
+		s.c.narrow = true
+		return true
+	}
 	if s.found.importing != "" && !s.done {
 		s.file(s.found.importing, labmesh.TestCrashed, s.fellImporting(how))
 		how += " while it imported " + s.found.importing
@@ -298,6 +302,11 @@ func (s *session) conclude(exit process.Exit, err error) (more bool) {
 		s.say(id, labmesh.TestError, 0, fmt.Sprintf("%s ended without running it: %s\n%s", s.c.conf.Framework, how, s.c.lastWords()))
 	}
 	return false
+}
+
+// fellOverOthers reports whether the interpreter ended as it imported a file with none of its cases. They can run without.
+func (s *session) fellOverOthers() bool {
+	return s.found.importing != "" && !s.done && len(s.plan.Suite) > 0 && !slices.Contains(s.plan.Paths, s.found.importing)
 }
 
 // fellImporting says that a file ended the interpreter, and what was heard of it last.

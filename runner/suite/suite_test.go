@@ -122,7 +122,7 @@ func TestTailerSeesEachLineOnce(t *testing.T) {
 func TestGoArguments(t *testing.T) {
 	t.Parallel()
 	f := splitArgs([]string{"-race", "-run", "A/b", "--skip=C", "-tags", "x", "-args", "-run", "y"})
-	if f.run != "A/b" || f.skip != "C" || strings.Join(f.rest, " ") != "-race --skip=C -tags=x" || strings.Join(f.own, " ") != "-args -run y" || strings.Join(f.selects(), " ") != "-race -tags=x" {
+	if f.run != "A/b" || f.skip != "C" || strings.Join(f.rest, " ") != "-race -tags=x" || strings.Join(f.own, " ") != "-args -run y" || strings.Join(f.selects(), " ") != "-race -tags=x" {
 		t.Errorf("%+v", f)
 	}
 	if !f.chosen("TestA") || f.chosen("TestB") || f.chosen("TestAC") {

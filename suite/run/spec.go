@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/api"
@@ -42,21 +43,21 @@ func TaskName(name string) string {
 // chunkSpec is the task that runs a chunk. Listed are the cases as each worker has collected them.
 func (c *Config) chunkSpec(id labmesh.TaskID, chunk *suite.Chunk, listed map[labmesh.WorkerID][]string) labmesh.Spec {
 	conf := chunkConfig{
-		Suite: c.ID, Framework: c.Framework, Args: c.Args, Timeout: c.CaseTimeout.Seconds(), Try: chunk.Try,
+		Suite: c.ID, Framework: c.Framework, Args: slices.Concat(c.Select, c.Args), Timeout: c.CaseTimeout.Seconds(), Try: chunk.Try,
 		FailFast: c.FailFast && c.Retries == 0, Command: c.Command, Others: len(c.Files) > 1,
 	}
 	switch c.Framework {
-	case Pytest:
-		conf.Paths = c.Paths // by which it finds its configuration
+	case Pytest, Unittest:
+		conf.Paths = c.Paths // each interpreter collects what the framework does alone
 	case Go:
-		conf.Args = slices.Concat(c.Select, c.Args) // of a test that is chosen, subtests may be
+		conf.Paths = slices.DeleteFunc(slices.Clone(c.Paths), func(p string) bool { return !strings.Contains(p, "::") }) // tests that were named
 	}
 	if chunk.Placed && c.Framework != Go {
 		ids := make([]string, len(chunk.Cases))
 		for i := range ids {
 			ids[i] = chunk.Cases[i].ID
 		}
-		conf.Places, conf.Args = labmesh.PlacesOf(ids, listed[chunk.Cases[0].Home]), slices.Concat(c.Select, c.Args)
+		conf.Places = labmesh.PlacesOf(ids, listed[chunk.Cases[0].Home])
 	}
 	for _, one := range chunk.Cases {
 		if one.Whole {

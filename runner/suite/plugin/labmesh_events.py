@@ -307,6 +307,29 @@ def list_all(plan, events, names):
     events.write("listed")
 
 
+def below(path: str, some: "set[str]") -> bool:
+    """Whether a path is one of some absolute ones, or lies below one."""
+    path = os.path.abspath(os.path.join(here, path))
+    while path not in some and path != os.path.dirname(path):
+        path = os.path.dirname(path)
+    return path in some
+
+
+def paths_of(plan: dict, events: Events) -> "list[str]":
+    """What to collect: the whole suite, also for a few of its tests. These may need what another file does when it is imported."""
+    def there(path: str) -> bool:
+        return os.path.exists(path.partition("::")[0])
+
+    paths = [path for path in plan.get("suite") or [] if there(path)]
+    whole = {os.path.abspath(path.partition("::")[0]) for path in paths}
+    for path in plan["paths"]:
+        if there(path) and not below(path.partition("::")[0], whole):
+            paths.append(path)
+        elif not there(path) and not whole:  # else the suite may give its tests ids of its own, which say nothing of files
+            events.write("error", id=path, text="there is no %s here: check the path, and that the bundle holds it" % path)
+    return paths
+
+
 def load_plan():
     with open(sys.argv[1], encoding="utf-8") as f:
         return json.load(f)

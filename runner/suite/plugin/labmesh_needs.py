@@ -3,22 +3,6 @@
 pytest-dependency skips a test unless what it depends on has passed in the same interpreter. So that comes first here too,
 and without a verdict of its own: it has that where it is run for its own sake.
 """
-import re
-
-# A test that depends on tests of other files says so in its own.
-ACROSS = re.compile(r"""dependency\b(?s:.*)\bscope\s*=\s*["'](session|package)["']""")
-
-
-def across(files):
-    """Whether tests in some files depend on tests of others."""
-    for file in files:
-        try:
-            with open(file.partition("::")[0], encoding="utf-8", errors="replace") as f:
-                if ACROSS.search(f.read()):
-                    return True
-        except OSError:
-            pass  # it is a directory, or gone
-    return False
 
 
 class Needs:

@@ -3,14 +3,16 @@
 Started as a program: python3 labmesh_pytest.py plan.json. It needs no place on
 PYTHONPATH, so nothing of it is seen by tests or by what they start.
 """
+import copy
 import os
 import sys
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+    from types import TracebackType
 
-    from pytest import Config, Parser, Session
+    from pytest import Config, Item, Parser, Session
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 CAPTURE_MAX = 1 << 20  # bytes of captured output that are kept, from its beginning and its end each
@@ -263,12 +265,17 @@ def hooks(pytest, plugin, needs):
         @pytest.hookimpl(hookwrapper=True)
         def pytest_runtest_makereport(self, item, call):
             made = yield
+            if call.when == "setup" and call.excinfo and not made.excinfo and takes_down(call.excinfo.tb):
+                made.get_result().labmesh_of = "what the test before had is replaced\nin teardown: " + shared_by(item, call.excinfo.tb)[0]
             if call.when == "teardown" and call.excinfo and not made.excinfo:
                 report = made.get_result()
                 report.labmesh_of, holder = shared_by(item, call.excinfo.tb)
-                if hasattr(report, "wasxfail") and item in plugin.successor and holder in plugin.successor[item].listchain():
-                    report.outcome = "failed"  # alone the fixture outlasts this test, whose mark then excuses nothing
-                    del report.wasxfail
+                last = item  # after which pytest alone takes the fixture down, and whose mark alone can excuse it
+                while last in plugin.successor and holder in plugin.successor[last].listchain():
+                    last = plugin.successor[last]
+                if last is not item and (report.failed or hasattr(report, "wasxfail")):
+                    report.__dict__.pop("wasxfail", None)
+                    report.outcome = "passed" if "] of " not in report.labmesh_of and excuses(last) else "failed"
 
         @pytest.hookimpl(tryfirst=True)
         def pytest_runtest_teardown(self, item, nextitem):
@@ -312,6 +319,28 @@ def shared_by(item, at):
     return "", None
 
 
+def excuses(item: "Item") -> bool:
+    """Whether the marks of a test have pytest expect any error of it."""
+    try:
+        from _pytest.skipping import evaluate_skip_marks, evaluate_xfail_marks
+
+        expected = not item.config.option.runxfail and not evaluate_skip_marks(item) and evaluate_xfail_marks(item)
+    except (KeyboardInterrupt, SystemExit):
+        raise
+    except BaseException:  # a condition that is wrong, which is for that test to say
+        return False
+    return bool(expected) and expected.raises is None
+
+
+def takes_down(at: "TracebackType | None") -> bool:
+    """Whether an error is in the tear-down of a fixture. One with parameters has that in the set-up of the test that needs the next."""
+    while at is not None:
+        if at.tb_frame.f_code.co_name == "finish" and type(at.tb_frame.f_locals.get("self")).__name__ == "FixtureDef":
+            return True
+        at = at.tb_next
+    return False
+
+
 def tear_down(session, nextitem):
     """Takes down what nextitem does not need."""
     try:
@@ -338,6 +367,13 @@ def settle_names(items, plugin, File):
     """Gives tests ids that are the same wherever they run, also with parameters that are paths, and tells those apart to which
     a collector of the suite's own gives the same name."""
     here, ids, names = plugin.helpers.here, {}, {}
+    seen = set()
+    for at, item in enumerate(items):
+        if id(item) in seen:  # each run of it has a verdict
+            items[at] = copy.copy(item)
+            if hasattr(item, "_initrequest"):
+                items[at]._initrequest()
+        seen.add(id(item))
     for item in items:
         name = plugin.name_of(item.nodeid, item.getparent(File))
         if here in name:
@@ -451,8 +487,8 @@ def keep_rewritten(pytest, helpers, plan):
     rewrite._rewrite_test = find_or_rewrite
 
 
-def configuration(plan):
-    """Names the directory and the file by which pytest configures the whole suite, where it would find others for the part that is run here."""
+def configuration(plan: dict, paths: "list[str]") -> "list[str]":
+    """Names the root of the suite where pytest would find one above what was sent."""
     args, here = plan.get("args", []), os.getcwd()
     if any(arg == "-c" or arg.startswith("--config-file") for arg in args):
         return []
@@ -462,19 +498,9 @@ def configuration(plan):
         from _pytest.config.findpaths import determine_setup
 
         known = inspect.signature(determine_setup).parameters
-
-        def found(paths, rootdir):
-            given = {"inifile": None, "args": paths, "rootdir_cmd_arg": rootdir, "config": None,
-                     "invocation_dir": Path.cwd(), "override_ini": None}
-            return determine_setup(**{name: value for name, value in given.items() if name in known})[:2]
-
-        root, whole = found(plan.get("suite") or plan["paths"], None)
-        if os.path.commonpath([here, str(root)]) != here:
-            root = here  # what is around is no part of the suite
-        own = ["--rootdir=%s" % root]
-        if whole != found(plan["paths"], str(root))[1]:
-            own += ["-c", str(whole or os.devnull)]
-        return own
+        given = {"inifile": None, "args": paths, "rootdir_cmd_arg": None, "config": None, "invocation_dir": Path.cwd(), "override_ini": None}
+        root = str(determine_setup(**{name: value for name, value in given.items() if name in known})[0])
+        return [] if os.path.commonpath([here, root]) == here else ["--rootdir=" + here]
     except Exception:
         return ["--rootdir=" + here]
 
@@ -524,21 +550,11 @@ def main():
     bound_capture()
     helpers.keep_compiled(plan)
     keep_rewritten(pytest, helpers, plan)
-    args = ["-o", "cache_dir=" + plan["cache"], "--color=no", "--continue-on-collection-errors"] + configuration(plan)
+    paths = helpers.paths_of(plan, events)
+    args = ["-o", "cache_dir=" + plan["cache"], "--color=no", "--continue-on-collection-errors"] + configuration(plan, paths)
     if plan.get("collect"):
         args += ["--collect-only", "-qq"]
     args += plan.get("args", [])
-    paths, whole = [], [path for path in plan.get("suite") or [] if os.path.exists(path.split("::")[0])]
-    for path in plan["paths"]:
-        if os.path.exists(path.split("::")[0]):
-            paths.append(path)
-        elif whole:  # the suite gives its tests ids of its own, which say nothing of files
-            paths = whole
-            break
-        else:
-            events.write("error", id=path, text="there is no %s here: check the path, and that the bundle holds it" % path)
-    if whole and needs.across(paths):
-        paths = whole
     code = 0
     if paths:
         plugin = Plugin(pytest, helpers, plan)

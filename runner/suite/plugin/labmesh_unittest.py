@@ -29,6 +29,7 @@ def options(args):
     parser.add_argument("-k", action="append", dest="patterns", default=[])
     parser.add_argument("-p", "--pattern", default="test*.py")
     parser.add_argument("-b", "--buffer", action="store_true")
+    parser.add_argument("-c", "--catch", action="store_true")
     parser.add_argument("--locals", action="store_true")
     parser.add_argument("-f", "--failfast", action="store_true")
     parser.add_argument("-v", "-q", "--verbose", "--quiet", action="count")
@@ -55,7 +56,7 @@ def walk(path, pattern, packages=True):
         if os.path.isdir(place(at)) and not os.path.islink(place(at)):
             if not name.startswith(".") and name not in ("__pycache__", "node_modules") and not os.path.exists(place(os.path.join(at, "pyvenv.cfg"))):
                 yield from walk(at, pattern, packages and os.path.exists(place(os.path.join(at, "__init__.py"))))
-        elif fnmatch.fnmatch(name, pattern):
+        elif fnmatch.fnmatch(name, pattern) and unittest.loader.VALID_MODULE_NAME.match(name):
             yield os.path.normpath(at)
 
 
@@ -349,15 +350,11 @@ class Suite(unittest.TestSuite):
 
 def collect(plan, events, opts, around):
     """Each test that the paths of the plan name, with its own name. Around takes the suites that run it, by its id."""
-    loader, seen_files = unittest.TestLoader(), set()
-    paths = []
-    for path in plan["paths"]:
-        if os.path.exists(place(path.partition("::")[0])):
-            paths.append(path.partition("::")[0])
-        else:
-            events.write("error", id=path, text="there is no %s here: check the path, and that the bundle holds it" % path)
+    loader, seen_files, taken = unittest.TestLoader(), set(), {}
+    loader.testNamePatterns = [p if "*" in p else "*%s*" % p for p in opts.patterns] or None
+    paths = helpers.paths_of(plan, events)
     for path in paths:
-        for file in walk(path, opts.pattern):
+        for file in walk(path.partition("::")[0], opts.pattern):
             if file in seen_files:
                 continue
             seen_files.add(file)
@@ -375,7 +372,10 @@ def collect(plan, events, opts, around):
                     events.write("error", id=file, text=helpers.clip(str(getattr(test, "_exception", test))))
                     continue
                 name = name_of(file, test, seen)
-                if any(named(path, file, name) for path in plan["paths"]):
+                if any(named(path, file, name) for path in paths):
+                    if id(test) in taken:  # each run of it has a verdict
+                        test = copy.copy(test)
+                    taken[id(test)] = test
                     if suites:
                         around[id(test)] = suites
                     yield test, name
@@ -395,13 +395,10 @@ def main():
     helpers.keep_compiled(plan)
     events = helpers.Events(plan["events"])
     opts = options(plan.get("args") or [])
-    patterns = [p if "*" in p else "*%s*" % p for p in opts.patterns]
     share, every, tests, around = plan.get("share"), [], [], {}
     claims = helpers.Claims(plan, events, name_in)
     if plan.get("collect") or share:
         for test, name in collect(plan, events, opts, around):
-            if patterns and not any(fnmatch.fnmatchcase(test.id(), p) for p in patterns):
-                continue
             every.append((test, name))
             if not share or helpers.in_share(share, name):
                 events.write("item", id=name)

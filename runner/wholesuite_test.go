@@ -1,0 +1,120 @@
+package runner_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/runner/suite"
+)
+
+// TestAChunkImportsTheWholeSuite, as the framework does alone: a test may need what another file does then, or fail by it.
+func TestAChunkImportsTheWholeSuite(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	b := newBed(t)
+	tree := map[string]string{
+		"test_a.py": "import os\nos.environ['SET'] = '1'\n",
+		"test_b.py": "import os, unittest\nclass B(unittest.TestCase):\n    def test_needs(self): assert 'SET' in os.environ\n    def test_breaks(self): assert 'SET' not in os.environ\n",
+		"test_c.py": "import nowhere\n",
+	}
+	for _, framework := range []suite.Framework{suite.Pytest, suite.Unittest} {
+		for try := 1; try <= 2; try++ {
+			c := b.run(t, b.attempt(t, tree, suite.Config{Framework: framework, Try: try, Paths: ids("."), Cases: ids("test_b.py::B::test_needs test_b.py::B::test_breaks")}))
+			c.want(t, "test_b.py::B::test_needs", labmesh.TestPassed, "")
+			c.want(t, "test_b.py::B::test_breaks", labmesh.TestFailed, "")
+			if len(c.cases) != 2 {
+				t.Errorf("%s:\n%s", framework, c.verdicts())
+			}
+		}
+	}
+}
+
+// TestAFileThatEndsTheInterpreterCostsNoOtherItsTests: it may do so on this machine alone.
+func TestAFileThatEndsTheInterpreterCostsNoOtherItsTests(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	b := newBed(t)
+	tree := map[string]string{"test_a.py": "import os\nos.abort()\n", "test_b.py": "import unittest\nclass B(unittest.TestCase):\n    def test_it(self): pass\n"}
+	for _, framework := range []suite.Framework{suite.Pytest, suite.Unittest} {
+		c := b.run(t, b.attempt(t, tree, suite.Config{Framework: framework, Paths: ids("."), Cases: ids("test_b.py::B::test_it")}))
+		if c.verdicts() != "test_b.py::B::test_it passed\n" {
+			t.Errorf("%s:\n%s", framework, c.verdicts())
+		}
+	}
+}
+
+// TestEachRunOfATestIsACase, however it came to be in the suite twice.
+func TestEachRunOfATestIsACase(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	b := newBed(t)
+	const once = "import os, unittest\nclass A(unittest.TestCase):\n    def test_it(self):\n        assert 'RAN' not in os.environ\n        os.environ['RAN'] = '1'\n"
+	for name, c := range map[string]struct {
+		conf suite.Config
+		tree map[string]string
+	}{
+		"a path twice":    {suite.Config{Framework: suite.Pytest, Paths: ids("test_a.py test_a.py"), Args: ids("--keep-duplicates")}, map[string]string{"test_a.py": once}},
+		"an item twice":   {suite.Config{Framework: suite.Pytest, Paths: ids(".")}, map[string]string{"test_a.py": once, "conftest.py": "def pytest_collection_modifyitems(items): items *= 2\n"}},
+		"an object twice": {suite.Config{Framework: suite.Unittest, Paths: ids(".")}, map[string]string{"test_a.py": once + "def load_tests(*_): return unittest.TestSuite([A('test_it')] * 2)\n"}},
+	} {
+		if got := told(t, b, c.tree, c.conf, false); len(got) != 2 || got["test_a.py::A::test_it"] != "passed" || got["test_a.py::A::test_it[2]"] != "failed" {
+			t.Errorf("%s: %v", name, got)
+		}
+	}
+}
+
+// TestATearDownWithinASetUpIsKnownAsOne: a retry of the test alone would not come to it.
+func TestATearDownWithinASetUpIsKnownAsOne(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const text = "import pytest\n@pytest.fixture(scope='module', params=[1, 2])\ndef db(request):\n    yield\n    assert request.param == 2\ndef test_a(db): pass\n"
+	c := runChunk(t, map[string]string{"test_a.py": text}, suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_a[1] test_a.py::test_a[2]")})
+	c.want(t, "test_a.py::test_a[2]", labmesh.TestError, "\nin teardown: fixture db")
+}
+
+// TestACheckOfTheSessionFailsNoCollection, in which no test has run.
+func TestACheckOfTheSessionFailsNoCollection(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	tree := map[string]string{"test_a.py": "import sys\ndef test_a(): sys.ran = 1\n", "conftest.py": "import sys\ndef pytest_sessionfinish(session): session.exitstatus = int(not hasattr(sys, 'ran'))\n"}
+	if got := told(t, newBed(t), tree, suite.Config{Framework: suite.Pytest}, false); len(got) != 1 || got["test_a.py::test_a"] != "passed" {
+		t.Error(got)
+	}
+}
+
+// TestGoPathsLoseNoTest, whichever of them overlap, and wherever Go does not look by itself.
+func TestGoPathsLoseNoTest(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	b := newBed(t)
+	const text = "package p\n\nimport \"testing\"\n\nfunc TestA(t *testing.T) {}\nfunc TestB(t *testing.T) {}\n"
+	tree := map[string]string{"go.mod": goTree["go.mod"], "a/x_test.go": text, "a/b/x_test.go": text, "_old/x_test.go": text}
+	for paths, want := range map[string]string{
+		"./a/b::TestA ./a/...": "./a/b::TestA ./a/b::TestB ./a::TestA ./a::TestB",
+		"./a::TestB ./a::":     "./a::TestA ./a::TestB",
+		"./a::TestB ./a/b/...": "./a::TestB ./a/b::TestA ./a/b::TestB",
+		"./_old/...":           "./_old::TestA ./_old::TestB",
+	} {
+		var got []string
+		for _, l := range b.run(t, b.attempt(t, tree, suite.Config{Framework: suite.Go, Collect: true, Paths: ids(paths)})).collected {
+			got = append(got, l.ID+l.Error)
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("%s: %v, want %s", paths, got, want)
+		}
+	}
+}
+
+// TestAGoTestThatLooksAtRunFindsItAsGiven, also in a chunk that has a part of its package.
+func TestAGoTestThatLooksAtRunFindsItAsGiven(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	b := newBed(t)
+	tree := map[string]string{"go.mod": goTree["go.mod"], "x_test.go": "package p\n\nimport (\n\"flag\"\n\"os\"\n\"testing\"\n)\n\n" + goPackages["asked"][1] + "\nfunc TestOfOthers(t *testing.T) { os.Exit(1) }\n"}
+	for named, want := range map[string]string{"": ".::TestWhenNamed skipped\n", ".::TestWhenNamed": ".::TestWhenNamed failed\n"} {
+		if c := b.run(t, b.attempt(t, tree, suite.Config{Framework: suite.Go, Paths: ids(named), Cases: ids(".::TestWhenNamed")})); c.verdicts() != want {
+			t.Errorf("named %q:\n%s", named, c.verdicts())
+		}
+	}
+}
