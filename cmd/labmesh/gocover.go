@@ -23,10 +23,17 @@ import (
 const coverArtifact = ownArtifacts + "cover.out"
 
 // goArgs takes what follows -- as go test would here, or says what else would do it.
-func (f *testFlags) goArgs(p *testPlan) error {
+func (f *testFlags) goArgs(a *app, p *testPlan) error {
 	if err := chunks.CheckGo(p.Args); err != nil {
 		return usagef("%w", err)
 	}
+	flags, _ := a.lookup("GOFLAGS")
+	for _, given := range f.env {
+		if value, is := strings.CutPrefix(given, "GOFLAGS="); is {
+			flags = value
+		}
+	}
+	p.Choose, p.Args = nil, slices.Concat(chunks.FromGoflags(flags), p.Choose, p.Args) // the last of a name counts
 	f.failFast = f.failFast || chunks.StopsGo(p.Args)
 	cover := chunks.CoverOf(p.Args)
 	if cover.Profile != "" {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -27,13 +28,14 @@ func TestArgumentsForGo(t *testing.T) {
 	must.Do(t, os.WriteFile("go.mod", []byte("module x\n"), 0o600))
 	must.Do(t, os.Mkdir("sub", 0o700))
 	t.Chdir("sub")
+	a := newApp(strings.NewReader(""), io.Discard, io.Discard, func(string) (string, bool) { return "", false })
 	f, p := &testFlags{}, testPlan{Suite: detect.Suite{Framework: suiterun.Go, Args: strings.Fields("-failfast -coverpkg ./... -race")}}
-	if err := f.goArgs(&p); err != nil || !f.failFast || strings.Join(p.Args, " ") != "-failfast -coverpkg ./sub/... -race" {
+	if err := f.goArgs(a, &p); err != nil || !f.failFast || strings.Join(p.Args, " ") != "-failfast -coverpkg ./sub/... -race" {
 		t.Errorf("%v, %v, %q", err, f.failFast, p.Args)
 	}
 	for args, says := range map[string]string{"-bench .": "--exclusive", "-coverprofile " + filepath.Join("none", "c.out"): "no directory none"} {
 		p.Args = strings.Fields(args)
-		if err := f.goArgs(&p); err == nil || !strings.Contains(err.Error(), says) {
+		if err := f.goArgs(a, &p); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v", args, err)
 		}
 	}

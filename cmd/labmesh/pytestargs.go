@@ -68,16 +68,13 @@ type word struct {
 // takeArgs takes out the arguments after -- that concern the whole suite: for the part that one worker runs they would mean something else.
 func takeArgs(a *app, f *testFlags, p *testPlan) error {
 	if p.Framework == suiterun.Unittest {
-		p.Args = slices.DeleteFunc(slices.Clone(p.Args), func(arg string) bool {
-			stops := arg == "-f" || arg == "--failfast"
-			f.failFast = f.failFast || stops
-			return stops
-		})
+		return f.unittestArgs(p)
 	}
 	if p.Framework != suiterun.Pytest {
 		return nil
 	}
-	keep := []string{}
+	keep, configured := []string{}, detect.MaxFail(p.Root)
+	f.maxFail = configured
 	for _, w := range pytestWords(p.Args) {
 		o := pytestOptions[w.name]
 		if o.value && !w.valued {
@@ -101,11 +98,29 @@ func takeArgs(a *app, f *testFlags, p *testPlan) error {
 			keep = append(keep, w.given...)
 		}
 	}
-	if f.maxFail == 0 {
-		f.maxFail = detect.MaxFail(p.Root)
-	}
-	if f.failFast = f.failFast || f.maxFail == 1; f.maxFail > 1 && max(f.retryFailed, f.retries) == 0 {
+	if f.failFast = f.failFast || f.maxFail == 1; f.maxFail != 1 && f.maxFail+configured > 0 && max(f.retryFailed, f.retries) == 0 {
 		keep = append(keep, fmt.Sprintf("--maxfail=%d", f.maxFail)) // no part of the suite has more failures than all of it may
+	}
+	p.Args = keep
+	return nil
+}
+
+// unittestArgs is takeArgs for unittest.
+func (f *testFlags) unittestArgs(p *testPlan) error {
+	keep := []string{}
+	for _, w := range pytestWords(p.Args) {
+		switch w.name {
+		case "-f", "--failfast":
+			f.failFast = true
+		case "--durations":
+			if err := f.takeOption(w); err != nil {
+				return err
+			}
+		case "-s", "--start-directory", "-t", "--top-level-directory":
+			return usagef("%s: the directory with the tests stands before --, and --env PYTHONPATH=DIRS says where else Python finds modules", w.name)
+		default:
+			keep = append(keep, w.given...)
+		}
 	}
 	p.Args = keep
 	return nil

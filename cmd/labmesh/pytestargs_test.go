@@ -42,10 +42,27 @@ func TestArgumentsOfPytest(t *testing.T) {
 			t.Errorf("%s: %q, %+v, %v; want %q", given, p.Args, f, err, want.args)
 		}
 	}
+	must.Do(t, os.WriteFile(filepath.Join(sub, "pytest.ini"), []byte("[pytest]\naddopts = -x\n"), 0o600))
+	f, p := &testFlags{}, testPlan{Suite: detect.Suite{Framework: suiterun.Pytest, Root: sub, Args: []string{"--maxfail=0"}}}
+	if err := takeArgs(new(app), f, &p); err != nil || f.failFast || strings.Join(p.Args, " ") != "--maxfail=0" {
+		t.Errorf("--maxfail=0 against -x in the configuration: %q, %v, %v", p.Args, f.failFast, err)
+	}
 	for given, says := range map[string]string{"--pdb": "run that one test here", "--sw": "--fail-fast", "--maxfail=many": "a number", "--maxfail": "a value", "--fixtures": "pytest itself"} {
 		p := testPlan{Suite: detect.Suite{Framework: suiterun.Pytest, Root: root, Args: strings.Fields(given)}}
 		if err := takeArgs(new(app), &testFlags{}, &p); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v, want %q", given, err, says)
 		}
+	}
+}
+
+func TestArgumentsOfUnittest(t *testing.T) {
+	t.Parallel()
+	f, p := &testFlags{}, testPlan{Suite: detect.Suite{Framework: suiterun.Unittest, Args: strings.Fields("-fb --durations 3 -p check*.py")}}
+	if err := takeArgs(new(app), f, &p); err != nil || !f.failFast || f.durations != 3 || strings.Join(p.Args, " ") != "-b -p check*.py" {
+		t.Errorf("%q, %+v, %v", p.Args, f, err)
+	}
+	p.Args = []string{"-s", "tests"}
+	if err := takeArgs(new(app), f, &p); exitCode(err) != exitUsage {
+		t.Errorf("-s: %v", err)
 	}
 }

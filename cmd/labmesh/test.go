@@ -148,6 +148,11 @@ func testPaths(ctx context.Context, a *app, f *testFlags, paths, rest []string) 
 	if p.Programs {
 		return testPrograms(ctx, a, f, paths, rest)
 	}
+	if p.Framework == suiterun.Go {
+		if err := f.goArgs(a, &p); err != nil {
+			return err
+		}
+	}
 	if err := asHere(a, f, &p); err != nil {
 		return err
 	}
@@ -238,10 +243,8 @@ func (f *testFlags) plan(words, rest []string) (p testPlan, err error) {
 			return p, usagef("--command %q: it needs {junit}, where the program writes its results", f.command)
 		}
 	}
-	if p.Suite, err = detect.Find(ask); err != nil || p.Framework != suiterun.Go {
-		return p, err
-	}
-	return p, f.goArgs(&p)
+	p.Suite, err = detect.Find(ask)
+	return p, err
 }
 
 // findThere has the tasks of a suite find packages in these directories of it, unless the command line says where they do. It says so.

@@ -11,8 +11,8 @@ import (
 // addedOptions has options that pytest adds to those of its command line.
 const addedOptions = "PYTEST_ADDOPTS"
 
-// pythonShaping are the variables that turn Python's checks on or off.
-var pythonShaping = []string{"PYTHONWARNINGS", "PYTHONDEVMODE", "PYTHONOPTIMIZE", "PYTHONWARNDEFAULTENCODING", "PYTHONASYNCIODEBUG", "PYTHONUTF8", "PYTHONHASHSEED"}
+// pythonShaping are the variables that turn the checks of Python on or off, and the one that names the settings of Django.
+var pythonShaping = []string{"PYTHONWARNINGS", "PYTHONDEVMODE", "PYTHONOPTIMIZE", "PYTHONWARNDEFAULTENCODING", "PYTHONASYNCIODEBUG", "PYTHONUTF8", "PYTHONHASHSEED", "DJANGO_SETTINGS_MODULE"}
 
 // shaping are the variables by which people say how a framework is to run their tests.
 var shaping = map[suiterun.Framework][]string{

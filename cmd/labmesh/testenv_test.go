@@ -42,3 +42,13 @@ func TestTheEnvironmentHereShapesTheSuite(t *testing.T) {
 		}
 	}
 }
+
+// TestGoflagsChooseTestsToo, unless the command line says otherwise.
+func TestGoflagsChooseTestsToo(t *testing.T) {
+	t.Parallel()
+	a := newApp(strings.NewReader(""), io.Discard, io.Discard, func(name string) (string, bool) { return "-mod=mod -run=A -skip=B -failfast", name == "GOFLAGS" })
+	f, p := &testFlags{}, testPlan{Suite: detect.Suite{Framework: suiterun.Go, Choose: []string{"-run", "C"}, Args: []string{"-race"}}}
+	if err := f.goArgs(a, &p); err != nil || !f.failFast || strings.Join(slices.Concat(p.Choose, p.Args), " ") != "-run=A -skip=B -failfast -run C -race" {
+		t.Errorf("%q %q, %v", p.Choose, p.Args, err)
+	}
+}

@@ -42,6 +42,9 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	for _, name := range p.TestsAmong(f.ship.leftOut, missingShown) {
 		a.note("labmesh: not all tests run as they do here: %s", f.ship.bring(name))
 	}
+	if dir := p.FromRoot("."); dir != "." && p.Framework != suiterun.Go {
+		a.note("labmesh: tests run in %s, not in %s: --bundle . sends this directory alone, and runs them here", p.Root, printable(dir))
+	}
 	cfg.Mesh, cfg.Task.Bundle, cfg.Task.Labels = c, id, withCommit(cfg.Task.Labels, commit)
 	if !f.collectOnly {
 		if taken, err := r.handOver(ctx, &cfg); taken || err != nil {

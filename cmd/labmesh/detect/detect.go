@@ -99,7 +99,7 @@ func detectDir(t target) (suiterun.Framework, error) {
 		}
 	}
 	switch {
-	case t.all && golang, golang && !python:
+	case (t.all || t.imported) && golang, golang && !python:
 		return suiterun.Go, nil
 	case golang:
 		return "", refuse("%s holds Go and Python tests: name the --framework, or run them one after the other", t.word)

@@ -52,6 +52,9 @@ func (p *Suite) TestsAmong(leftOut []string, most int) (tests []string) {
 
 // reaches reports whether a path lies below one that was asked for, or is a conftest.py above it.
 func reaches(asked, name string) bool {
+	if dir, alone := strings.CutSuffix(asked, "::"); alone {
+		return path.Dir(name) == path.Clean(dir)
+	}
 	asked = path.Clean(strings.TrimSuffix(asked, "/..."))
 	if dir, file := path.Split(name); file == "conftest.py" && strings.HasPrefix(asked, dir) {
 		return true

@@ -6,6 +6,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"golang.org/x/mod/modfile"
 
@@ -142,6 +143,24 @@ func (p *Suite) only(targets []target) (ship []string) {
 		}
 	}
 	return ship
+}
+
+// packageDir is the directory that an import path means in the Go module around here; "" where there is none.
+func packageDir(imported string) string {
+	here, err := os.Getwd()
+	if err != nil {
+		return ""
+	}
+	root := Above(here, "go.mod")
+	text, err := os.ReadFile(filepath.Join(root, "go.mod"))
+	if err != nil {
+		return ""
+	}
+	below, inside := strings.CutPrefix(imported+"/", modfile.ModulePath(text)+"/")
+	if dir := filepath.Join(root, filepath.FromSlash(below)); inside && isDir(dir) {
+		return dir
+	}
+	return ""
 }
 
 // Imports tells the import path of a package from its directory below the root of the suite, as ./dir.

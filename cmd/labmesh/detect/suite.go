@@ -49,6 +49,8 @@ type target struct {
 	node string // what follows ::, with the colons
 	all  bool   // it ended in /...
 	dir  bool
+
+	imported bool // it was an import path of Go, which means no package below it
 }
 
 // Find finds out what is to be run, and how.
@@ -105,6 +107,10 @@ func parseTarget(word string) (t target, err error) {
 		return t, fmt.Errorf("find %s: %w", path, err)
 	}
 	info, err := os.Stat(t.abs)
+	if dir := packageDir(path); err != nil && dir != "" {
+		t.abs, t.dir, t.imported = dir, true, true
+		return t, nil
+	}
 	if err != nil {
 		return t, refuse("there is no test file %s: %v", word, err)
 	}
@@ -129,6 +135,8 @@ func (p *Suite) address(targets []target, keyword string) error {
 		case p.Framework != suiterun.Go:
 			p.Paths = append(p.Paths, rel+t.node)
 			p.Counted += pythonTests(t)
+		case t.imported && !t.all && t.node == "":
+			p.Paths = append(p.Paths, GoPattern(rel)+"::")
 		case t.dir && t.node == "":
 			p.Paths = append(p.Paths, GoPattern(rel)+"/...")
 		default:
@@ -144,7 +152,9 @@ func (p *Suite) address(targets []target, keyword string) error {
 			}
 		}
 	}
-	p.Paths = slices.Compact(p.Paths)
+	if p.Framework != suiterun.Pytest { // which may run what is named twice as often
+		p.Paths = slices.Compact(p.Paths)
+	}
 	switch {
 	case keyword != "" && p.Framework == suiterun.Go:
 		p.Choose = []string{"-run", keyword}

@@ -194,3 +194,17 @@ func TestPytestIsConfiguredToStop(t *testing.T) {
 		}
 	}
 }
+
+// TestImportPathsNamePackages, as go list prints them: each without those below it.
+func TestImportPathsNamePackages(t *testing.T) {
+	t.Chdir(tree(t, map[string]string{"go.mod": "module example.com/m\n", "a_test.go": goFile, "a/a_test.go": goFile, "a/test_a.py": pytestFile, "b/b_test.go": goFile}))
+	p, err := Find(Ask{Words: strings.Fields("example.com/m example.com/m/a example.com/m/b/... example.com/m/a::TestA")})
+	if err != nil || p.Framework != suiterun.Go || strings.Join(p.Paths, " ") != ".:: ./a:: ./b/... ./a::TestA" {
+		t.Errorf("%s %q, %v", p.Framework, p.Paths, err)
+	}
+	for _, word := range []string{"example.com/m/c", "example.com/ma"} {
+		if _, err := Find(Ask{Words: []string{word}}); err == nil {
+			t.Errorf("%s is found", word)
+		}
+	}
+}
