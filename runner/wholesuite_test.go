@@ -73,6 +73,31 @@ func TestATearDownWithinASetUpIsKnownAsOne(t *testing.T) {
 	c.want(t, "test_a.py::test_a[2]", labmesh.TestError, "\nin teardown: fixture db")
 }
 
+// TestASharedTearDownErrorSaysHowItsTestEnded, and which test has the error when the framework runs alone.
+func TestASharedTearDownErrorSaysHowItsTestEnded(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const text = "import unittest\ndef tearDownModule(): raise OSError('gone')\nclass A(unittest.TestCase):\n    def test_a(self): self.skipTest('no')\n    def test_b(self): pass\n"
+	for framework, says := range map[suite.Framework]string{suite.Pytest: "\nthis test: skipped; the last to share it: test_a.py::A::test_b\n", suite.Unittest: "\nthis test: skipped\n"} {
+		runChunk(t, map[string]string{"test_a.py": text}, suite.Config{Framework: framework, Cases: ids("test_a.py::A::test_a")}).want(t, "test_a.py::A::test_a", labmesh.TestError, says)
+	}
+}
+
+// TestWhoHoldsAFixtureIsAsPytestHasIt: outside of a class one of that scope is the test's own, and several may fail at once.
+func TestWhoHoldsAFixtureIsAsPytestHasIt(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	fixture := func(name, scope string) string {
+		return "@pytest.fixture(scope='" + scope + "')\ndef " + name + "():\n    yield\n    raise OSError('gone')\n"
+	}
+	tree := map[string]string{
+		"test_a.py": "import pytest\n" + fixture("own", "class") + "def test_a(own): pass\n@pytest.mark.xfail\ndef test_b(): pass\n",
+		"test_b.py": "import pytest\n" + fixture("one", "module") + fixture("two", "module") + "def test_a(one, two): pass\ndef test_b(): pass\n",
+	}
+	runChunk(t, tree, suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_a")}).want(t, "test_a.py::test_a", labmesh.TestError, "in teardown: @pytest.fixture")
+	runChunk(t, tree, suite.Config{Framework: suite.Pytest, Cases: ids("test_b.py::test_a")}).want(t, "test_b.py::test_a", labmesh.TestError, "the last to share it: test_b.py::test_b")
+}
+
 // TestACheckOfTheSessionFailsNoCollection, in which no test has run.
 func TestACheckOfTheSessionFailsNoCollection(t *testing.T) {
 	t.Parallel()

@@ -348,6 +348,16 @@ func (q *Queue) Results() []Result {
 	return rs
 }
 
+// Final are the results of a suite that has ended, with their counts.
+func (q *Queue) Final() (results []Result, counts Counts) {
+	results = q.Results()
+	placeShared(results)
+	for i := range results {
+		counts.add(&results[i], 1)
+	}
+	return results, counts
+}
+
 // ETA is how many seconds the suite will still take, as far as is known.
 func (q *Queue) ETA(now time.Time) float64 {
 	q.guess(now)

@@ -568,3 +568,41 @@ func TestWhatBelongsTogetherIsInOneChunkAndOneShard(t *testing.T) {
 		}
 	}
 }
+
+// TestASharedTearDownErrorIsOnTheTestThatHasItAlone, and those that ran last in other interpreters keep their own verdicts.
+func TestASharedTearDownErrorIsOnTheTestThatHasItAlone(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		last        labmesh.TestVerdict // "" where it did not run
+		quarantined bool
+		want        string
+	}{
+		"the last one passed":       {labmesh.TestPassed, false, "xfailed skipped error"},
+		"it failed":                 {labmesh.TestFailed, false, "xfailed skipped failed"},
+		"it did not run":            {"", false, "error skipped "},
+		"its failures do not count": {labmesh.TestPassed, true, "error skipped passed"},
+	} {
+		cases := casesOf("a", "b", "c")
+		cases[2].Quarantined = c.quarantined
+		q := suite.New(cases, suite.Options{})
+		q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
+		ran := []labmesh.TestCase{record("a", labmesh.TestError), record("b", labmesh.TestError)}
+		for i, own := range []string{"xfailed", "skipped"} {
+			ran[i].Message = "in teardown: fixture db of the session\nthis test: " + own + "; the last to share it: " + cases[2].ID + "\nE   OSError: gone"
+		}
+		if c.last != "" {
+			ran = append(ran, record("c", c.last))
+		}
+		q.Recorded(hand(t, q, start).ID, suite.Source{Task: "t1", Attempt: 1, Worker: "w1"}, 0, ran, start)
+		results, counts := q.Final()
+		var got []string
+		for _, r := range results {
+			if got = append(got, string(r.Verdict)); r.Bad() && !strings.Contains(r.Last().Message, "gone") {
+				t.Errorf("%s: %s says %q", name, r.Case.ID, r.Last().Message)
+			}
+		}
+		if strings.Join(got, " ") != c.want || counts.Bad != 1 || counts.Skipped != 1 || counts.Total != 3 {
+			t.Errorf("%s: %q, %+v", name, got, counts)
+		}
+	}
+}

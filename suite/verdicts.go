@@ -3,13 +3,10 @@ package suite
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/estimate"
-	"github.com/labmesh/labmesh/junit"
 )
 
 // strikesMax is how often a case may be the first one left of a chunk that
@@ -174,7 +171,7 @@ func caseID(tc *labmesh.TestCase) string {
 func (v *verdicts) ran(it *item, run Run, mine bool) (again bool) {
 	v.counts.add(&it.Result, -1)
 	if down := sharedDown(run); down != "" && v.down[down] {
-		run.Verdict, run.Message = labmesh.TestPassed, "" // alone there is one interpreter, and one such error
+		run = ownPart(run) // alone there is one interpreter, and one such error
 	} else if down != "" {
 		if v.sharesWithCounted(it, down) { // the error is theirs too: this test only came last
 			it.Case.Quarantined, run.Quarantined = false, false
@@ -215,34 +212,6 @@ func (v *verdicts) ran(it *item, run Run, mine bool) (again bool) {
 // itself when it is tried again, as one does that finds nothing of what others leave behind, has not passed.
 func proves(r, failed Run) bool {
 	return r.Verdict.Bad() || r.Try > failed.Try && r.Verdict != labmesh.TestSkipped && r.Verdict != labmesh.TestXFailed
-}
-
-// tornDown reports whether a tear-down failed that may be of what was set up for other tests: a retry of this one alone
-// would prove nothing.
-func tornDown(r Run) bool {
-	return r.Verdict == labmesh.TestError && strings.HasPrefix(r.Message, "in teardown") || strings.Contains(r.Message, "\nin teardown: fixture ")
-}
-
-// sharesWithCounted reports whether a test that is not in quarantine may share with a case what could not be torn down.
-func (v *verdicts) sharesWithCounted(it *item, down string) bool {
-	session := strings.Contains(down, " of the session\n")
-	return slices.ContainsFunc(v.items, func(other *item) bool {
-		return other != it && !other.Case.Quarantined && (session || other.Case.File == it.Case.File)
-	})
-}
-
-// shared is how a message begins that says what could not be taken down and was set up for several tests.
-var shared = regexp.MustCompile(`^in teardown: (fixture \S+ of|tearDown(Class|Module) \() ?.*`)
-
-// sharedDown says what else was wrong than the test itself, where each interpreter has that of its own; "" for all others.
-func sharedDown(r Run) string {
-	if r.Verdict != labmesh.TestError {
-		return ""
-	}
-	if what := shared.FindString(r.Message); what != "" {
-		return what + "\n" + junit.Reason(r.Message)
-	}
-	return ""
 }
 
 // brokeOff takes in that a chunk ended before a case did. It settles the case, and reports that, if the case was the next

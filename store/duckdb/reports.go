@@ -19,7 +19,7 @@ type reportView struct {
 const casesSQL = `again AS (
 		SELECT id FROM test_results WHERE verdict = 'error' AND regexp_matches(message, '^in teardown: (fixture \S+ of|tearDown(Class|Module) \()')
 		QUALIFY row_number() OVER (PARTITION BY coalesce(suite, task_id), regexp_extract(message, '^[^\n]*'),
-			coalesce(nullif(regexp_extract(message, '(?m)^E +(\S.*)$', 1), ''), message) ORDER BY id) > 1
+			coalesce(nullif(regexp_extract(message, '(?m)^E +(\S.*)$', 1), ''), regexp_replace(message, '\nthis test: [^\n]*', '')) ORDER BY id) > 1
 	),
 	cases AS (
 		SELECT r.* REPLACE (CASE WHEN id IN (FROM again) THEN 'passed' ELSE verdict END AS verdict), coalesce(t.labels->>'$.repository', max(t.labels->>'$.repository') OVER (PARTITION BY framework, file, r.name, parameters), '') AS repository

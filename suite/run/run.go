@@ -331,7 +331,8 @@ func (r *runner) report() *Report {
 		Collection: r.collector.collects, Chunks: len(r.byID), Workers: r.shares, History: r.history,
 		Ran: slices.SortedFunc(slices.Values(r.ran), func(a, b Ran) int { return cmp.Compare(a.Chunk, b.Chunk) })}
 	if r.queue != nil {
-		rep.Results, rep.Counts, rep.Stopped = r.queue.Results(), r.queue.Counts(), r.queue.Stopped()
+		rep.Results, rep.Counts = r.queue.Final()
+		rep.Stopped = r.queue.Stopped()
 	}
 	for _, res := range rep.Results {
 		for _, run := range res.Runs {

@@ -12,7 +12,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from types import TracebackType
 
-    from pytest import Config, Item, Parser, Session
+    from _pytest.nodes import Node
+    from pytest import Config, Item, Parser, Session, TestReport
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 CAPTURE_MAX = 1 << 20  # bytes of captured output that are kept, from its beginning and its end each
@@ -180,6 +181,22 @@ class Plugin:
         if self.plan.get("fail_fast") and verdict in ("failed", "error") and name not in self.plan.get("quarantine", ()):
             self.config.labmesh_session.shouldstop = "fail fast"
 
+    def torn_down(self, item: "Item", report: "TestReport", error: BaseException) -> None:
+        """Has the report of a tear-down that failed say whose error it is, where tests share the fixture. suite/teardown.go reads that."""
+        report.labmesh_of, holder = shared_by(item, error)
+        if holder is None:
+            return
+        last = item  # after which pytest alone takes the fixture down, and whose mark alone can excuse it
+        while last in self.successor and holder in self.successor[last].listchain():
+            last = self.successor[last]
+        known = last is not item and "] of " not in report.labmesh_of  # one with parameters may go before
+        if last is not item and (report.failed or hasattr(report, "wasxfail")):
+            report.__dict__.pop("wasxfail", None)
+            report.outcome = "passed" if known and excuses(last) else "failed"
+        own = judge(self.reports)[0]
+        if own not in ("failed", "error") and (known or own != "passed"):
+            report.labmesh_of += "this test: %s%s\n" % (own, "; the last to share it: " + self.id_of(last) if known else "")
+
     def prepare(self, item):
         """Runs what a test depends on and did not run here. What happens is for the test."""
         from _pytest.runner import runtestprotocol
@@ -266,16 +283,9 @@ def hooks(pytest, plugin, needs):
         def pytest_runtest_makereport(self, item, call):
             made = yield
             if call.when == "setup" and call.excinfo and not made.excinfo and takes_down(call.excinfo.tb):
-                made.get_result().labmesh_of = "what the test before had is replaced\nin teardown: " + shared_by(item, call.excinfo.tb)[0]
+                made.get_result().labmesh_of = "what the test before had is replaced\nin teardown: " + shared_by(item, call.excinfo.value)[0]
             if call.when == "teardown" and call.excinfo and not made.excinfo:
-                report = made.get_result()
-                report.labmesh_of, holder = shared_by(item, call.excinfo.tb)
-                last = item  # after which pytest alone takes the fixture down, and whose mark alone can excuse it
-                while last in plugin.successor and holder in plugin.successor[last].listchain():
-                    last = plugin.successor[last]
-                if last is not item and (report.failed or hasattr(report, "wasxfail")):
-                    report.__dict__.pop("wasxfail", None)
-                    report.outcome = "passed" if "] of " not in report.labmesh_of and excuses(last) else "failed"
+                plugin.torn_down(item, made.get_result(), call.excinfo.value)
 
         @pytest.hookimpl(tryfirst=True)
         def pytest_runtest_teardown(self, item, nextitem):
@@ -307,14 +317,21 @@ def hooks(pytest, plugin, needs):
     return Wrapped()
 
 
-def shared_by(item, at):
-    """Which fixture could not be torn down, in a line, where tests share it, and the node that holds it. Each interpreter has one of its own."""
+def shared_by(item: "Item", error: BaseException) -> "tuple[str, Node | None]":
+    """Which fixture could not be torn down, in a line, where tests share it, and the node that holds it. Each interpreter has one of its own.
+    Of several the one that the fewest share."""
+    if type(error).__name__ in ("ExceptionGroup", "BaseExceptionGroup"):
+        found = [shared_by(item, one) for one in error.exceptions]
+        if not any(holder is None for _, holder in found):
+            return max(found, key=lambda one: len(one[1].listchain()))
+    at = error.__traceback__
     while at is not None:
         fixture, request = at.tb_frame.f_locals.get("self"), at.tb_frame.f_locals.get("request")
         if type(fixture).__name__ == "FixtureDef" and fixture.scope != "function":
-            holders = [node for node in item.listchain() if any(kind.__name__.lower() == fixture.scope for kind in type(node).__mro__)] or [item.session]
-            which = "[%d]" % request.param_index if hasattr(request, "param") else ""
-            return "fixture %s%s of %s\n" % (fixture.argname, which, holders[-1].nodeid or "the session"), holders[-1]
+            holder = getattr(request, "node", None)
+            if holder in item.listchain()[:-1]:  # else its scope is a class, and the test is in none
+                which = "[%d]" % request.param_index if hasattr(request, "param") else ""
+                return "fixture %s%s of %s\n" % (fixture.argname, which, "the session" if holder is item.session else holder.nodeid), holder
         at = at.tb_next
     return "", None
 

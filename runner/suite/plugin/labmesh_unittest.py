@@ -130,6 +130,7 @@ class Result(unittest.TestResult):
         self.fail_fast = opts.failfast or plan.get("fail_fast")
         self.quarantine = set(plan.get("quarantine", ()))
         self.open = None  # the newest test, whose class may still have something to tear down
+        self.own = ""  # a line on how it ended before that, unless it passed
         self.began = 0
         self.tests = []  # with their names
         self.ended = {}  # name: [verdict, texts, seconds], from when it begins
@@ -160,7 +161,7 @@ class Result(unittest.TestResult):
             return
         self.settle()
         self.ended[name] = ["passed", [], 0.0]
-        self.open, self.ran = name, False
+        self.open, self.ran, self.own = name, False, ""
         self.expect(name)
         self.began = helpers.clock()
 
@@ -200,9 +201,11 @@ class Result(unittest.TestResult):
         what = holder.id()  # setUpClass (module.Class)
         if what.startswith("tearDown") and self.open:
             entry = self.ended[self.open]
+            if entry[0] in ("skipped", "xfailed"):
+                self.own = "\nthis test: " + entry[0]  # suite/teardown.go reads it
             if entry[0] != "failed":
                 entry[0] = "error"
-            entry[1].insert(0 if entry[0] == "error" else len(entry[1]), "in teardown: " + what + "\n" + text)
+            entry[1].insert(0 if entry[0] == "error" else len(entry[1]), "in teardown: " + what + self.own + "\n" + text)
             return
         for test, name in self.within(what):
             self.begin(test)
