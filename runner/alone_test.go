@@ -413,7 +413,8 @@ func TestPythonSuitesEndAsTheyDoAlone(t *testing.T) {
 			"conftest.py": "import pytest\n@pytest.hookimpl(hookwrapper=True, tryfirst=True)\ndef pytest_collection_modifyitems(items):\n    yield\n    del items[1:]\n"}, ""},
 		"what unittest takes for a module, and -k": {suite.Unittest, map[string]string{"test-old.py": "assert 0\n", "test_a.old.py": "assert 0\n", "test_a.py": "import unittest\nclass A(unittest.TestCase):\n" +
 			"    def test_a(self): pass\n    def test_b(self): pass\n    def made(self): self.fail()\ndef load_tests(loader, tests, pattern): return unittest.TestSuite([tests, A('made')])\n"}, "-c -k A.test_b"},
-		"nothing but skips": {suite.Pytest, map[string]string{"test_a.py": "import pytest\npytest.importorskip('no_such_library')\n"}, ""},
+		"packages that cannot be imported": {suite.Unittest, map[string]string{"bad/__init__.py": "import nowhere\n", "bad/test_a.py": "", "skips/__init__.py": "import unittest\nraise unittest.SkipTest('no')\n", "skips/test_a.py": ""}, ""},
+		"nothing but skips":                {suite.Pytest, map[string]string{"test_a.py": "import pytest\npytest.importorskip('no_such_library')\n"}, ""},
 		"what is not collected": {suite.Pytest, map[string]string{
 			"test_skips.py": "import pytest\npytest.skip('no device', allow_module_level=True)\n", "test_lacks.py": "import pytest\npytest.importorskip('no_such_library')\ndef test_a(): pass\n",
 			"test_unit.py": "import unittest\nraise unittest.SkipTest('not here')\n", "test_bad.py": "import nowhere\n", "test_syntax.py": "def x(:\n", "sub/conftest.py": "collect_ignore = ['test_no.py']\n",

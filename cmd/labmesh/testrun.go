@@ -39,12 +39,7 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 		return fmt.Errorf("take %s to the mesh: %w", p.Root, err)
 	}
 	a.note("labmesh: suite %s: %s, %s of %s, %s sent%s", cfg.ID, cfg.Framework, english.Plural(stats.Files, "file", "files"), p.Root, bytesText(stats.SentBytes), findThere(&cfg.Task, found))
-	for _, name := range p.TestsAmong(f.ship.leftOut, missingShown) {
-		a.note("labmesh: not all tests run as they do here: %s", f.ship.bring(name))
-	}
-	if dir := p.FromRoot("."); dir != "." && p.Framework != suiterun.Go {
-		a.note("labmesh: tests run in %s, not in %s: --bundle . sends this directory alone, and runs them here", p.Root, printable(dir))
-	}
+	r.noteDifferences()
 	cfg.Mesh, cfg.Task.Bundle, cfg.Task.Labels = c, id, withCommit(cfg.Task.Labels, commit)
 	if !f.collectOnly {
 		if taken, err := r.handOver(ctx, &cfg); taken || err != nil {
@@ -62,6 +57,20 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 		return listVerdict(rep, *p)
 	}
 	return r.conclude(ctx, rep, err)
+}
+
+// noteDifferences says what the tests will find otherwise than here: a suite could pass that fails here.
+func (r *testRun) noteDifferences() {
+	a, p := r.a, &r.p
+	for _, name := range p.TestsAmong(r.f.ship.leftOut, missingShown) {
+		a.note("labmesh: not all tests run as they do here: %s", r.f.ship.bring(name))
+	}
+	if name := p.ConfigAbove(); name != "" {
+		a.note("labmesh: not all tests run as they do here: %s sets pytest up, and is above what --bundle sends", name)
+	}
+	if dir := p.FromRoot("."); dir != "." && p.Framework != suiterun.Go {
+		a.note("labmesh: tests run in %s, not in %s: --bundle . sends this directory alone, and runs them in it", printable(p.Root), printable(dir))
+	}
 }
 
 // conclude brings what a suite has left, reports it, and says how `labmesh test` ends. err is why there is no more to tell, if anything.

@@ -77,6 +77,10 @@ func splitArgs(args []string) (f goFlags) {
 func (f *goFlags) takeOwn(args []string) {
 	for i := 0; i < len(args); i++ {
 		name, value, has := goFlag(args[i])
+		if name == "" { // the program may read no flag after it
+			f.own = append(f.own, args[i:]...)
+			return
+		}
 		if !strings.HasPrefix(strings.TrimLeft(args[i], "-"), "test.") || !slices.Contains([]string{"run", "skip", "count", "cpu", "v"}, name) {
 			f.own = append(f.own, args[i])
 			continue

@@ -125,6 +125,9 @@ func TestGoArguments(t *testing.T) {
 	if f.run != "A/b" || f.skip != "C" || strings.Join(f.rest, " ") != "-race -tags=x" || strings.Join(f.own, " ") != "-args -run y" || strings.Join(f.selects(), " ") != "-race -tags=x" {
 		t.Errorf("%+v", f)
 	}
+	if f := splitArgs(strings.Fields("-args -test.skip A -test.count=2 word -test.run=B")); f.skip != "A" || f.run != "" || !f.repeat() || strings.Join(f.own, " ") != "-args word -test.run=B" {
+		t.Errorf("after -args: %+v", f)
+	}
 	if !f.chosen("TestA") || f.chosen("TestB") || f.chosen("TestAC") {
 		t.Error("chosen")
 	}

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	suiterun "github.com/labmesh/labmesh/suite/run"
 )
 
 // pytestConfigs are the files that set pytest up, in the order in which it looks for them, each with what it must hold to count.
@@ -64,6 +66,31 @@ func Addopts(dir string) []byte {
 		}
 	}
 	return nil
+}
+
+// ConfigAbove is the file that sets pytest up here and lies above what goes to the workers, as seen from that; "" where there is none.
+func (p *Suite) ConfigAbove() string {
+	top := Above(p.Root, ".git")
+	if p.Framework != suiterun.Pytest || top == "" {
+		return ""
+	}
+	for dir, up := p.Root, ""; ; dir, up = filepath.Dir(dir), up+"../" {
+		for _, config := range pytestConfigs {
+			path := filepath.Join(dir, config.name)
+			if _, err := os.Stat(path); err != nil || !bytes.Contains(head(path), []byte(config.sign)) {
+				continue
+			}
+			if up != "" {
+				return up + config.name
+			}
+			if config.name != "conftest.py" {
+				return "" // pytest looks no further
+			}
+		}
+		if dir == top {
+			return ""
+		}
+	}
 }
 
 // FromRoot is a path of the command line, or a test in it, as seen from the root of what goes to the workers.

@@ -49,8 +49,9 @@ def walk(path, pattern, packages=True):
     own = os.path.join(path, "__init__.py")
     if packages and os.path.exists(place(own)) and not fnmatch.fnmatch("__init__.py", pattern):
         yield os.path.normpath(own)
-        if hasattr(sys.modules.get(module_name(own)[1]), "load_tests"):
-            return  # which says what else there is
+        package = sys.modules.get(module_name(own)[1])
+        if package is None or hasattr(package, "load_tests"):
+            return  # it could not be imported, skipped itself, or says what else there is
     for name in sorted(os.listdir(place(path))):
         at = os.path.join(path, name)
         if os.path.isdir(place(at)) and not os.path.islink(place(at)):
