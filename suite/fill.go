@@ -13,8 +13,8 @@ func (p *plan) fill(s slot) (items []*item, try int) {
 		return items, items[0].try()
 	}
 	if len(q.backlog.retries) > 0 && (q.opts.FailFast || q.backlog.waiting() == 0) {
-		if it := p.retry(s.w); it != nil {
-			return it.again(), it.try()
+		if items = p.retries(s.w); len(items) > 0 {
+			return items, items[0].try()
 		}
 	}
 	if q.backlog.waiting() == 0 {
@@ -35,17 +35,27 @@ func (p *plan) fill(s slot) (items []*item, try int) {
 	return p.regular(s), 1
 }
 
-// retry is the first case to try again that may run on w: the last try is made
-// on another worker than the one before it, if there is another.
-func (p *plan) retry(w *worker) *item {
+// retries are the first case to try again that may run on w, and those that go with it. The last try is made
+// on another worker than the one before it, if there is another. Each runs alone, unless an interpreter for each would take too long.
+func (p *plan) retries(w *worker) []*item {
+	q := p.q
 	others := slices.ContainsFunc(p.slots, func(s slot) bool { return s.w != w })
-	for _, it := range p.q.backlog.retries {
-		last := it.try() > p.q.opts.Retries
-		if !last || !others || it.Last().Worker != w.id {
-			return it
+	fits := func(it *item) bool { return it.try() <= q.opts.Retries || !others || it.Last().Worker != w.id }
+	at := slices.IndexFunc(q.backlog.retries, fits)
+	if at < 0 {
+		return nil
+	}
+	first, each := q.backlog.retries[at], (len(q.backlog.retries)+p.pieces-1)/p.pieces
+	if !q.opts.Divisible || float64(each)*w.start.Seconds <= retriesAloneMax {
+		return first.again()
+	}
+	f := &filler{goal: chunkSecondsMax * w.Speed(), room: chunkBytesMax}
+	for _, it := range q.backlog.retries[at:] {
+		if it.try() == first.try() && fits(it) && (!f.take(it) || len(f.items) == each) {
+			break
 		}
 	}
-	return nil
+	return f.items
 }
 
 // goal is how many seconds a chunk for a slot should take there, and whether it is meant to be its last.

@@ -38,6 +38,9 @@ const (
 	// crumbs is how many times its overhead a chunk must be worth, or it goes with another.
 	crumbs = 0.5
 
+	// retriesAloneMax is how many seconds a slot may spend on starting an interpreter for each of its retries.
+	retriesAloneMax = 30
+
 	chunkSecondsMax = 300
 	chunkCasesMax   = 2000
 	chunkBytesMax   = 160 << 10 // that its cases take in a config: a task has room for 256 KiB, with all else

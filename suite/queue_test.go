@@ -137,7 +137,7 @@ func TestEveryCaseHasExactlyOneVerdict(t *testing.T) {
 		for i := range rapid.IntRange(1, 4).Draw(t, "workers") {
 			m.workers = append(m.workers, &machine{
 				Worker: suite.Worker{ID: labmesh.WorkerID(fmt.Sprint("w", i)), Slots: rapid.IntRange(1, 3).Draw(t, "slots")},
-				speed:  rapid.Float64Range(0.3, 2).Draw(t, "speed"), overhead: rapid.Float64Range(0, 1).Draw(t, "overhead"), up: true,
+				speed:  rapid.Float64Range(0.3, 2).Draw(t, "speed"), overhead: rapid.Float64Range(0, 1).Draw(t, "overhead") * rapid.SampledFrom([]float64{1, 1, 20}).Draw(t, "slow imports"), up: true,
 			})
 		}
 		m.mood = func(more []string) ([]string, error) {
@@ -433,5 +433,22 @@ func TestOneAtATimeIsOneChunk(t *testing.T) {
 	m := &model{q: suite.New(list, suite.Options{Divisible: true, Parallel: 1}), cases: truths, workers: machines(0.35, 1, 1, 1), latency: 0.03}
 	if must.Do(t, m.run()); len(m.chunks) != 1 {
 		t.Errorf("%d chunks", len(m.chunks))
+	}
+}
+
+// TestManyRetriesShareAnInterpreterThatIsSlowToStart, and a few quick ones each have their own.
+func TestManyRetriesShareAnInterpreterThatIsSlowToStart(t *testing.T) {
+	t.Parallel()
+	for overhead, alone := range map[float64]bool{0.3: true, 20: false} {
+		list, truths := issueSuite(20, 60, 60)
+		for id, tr := range truths {
+			tr.fails = 1
+			truths[id] = tr
+		}
+		m := &model{q: suite.New(list, suite.Options{Divisible: true, Retries: 1, Overhead: overhead}), cases: truths, workers: machines(overhead, 1, 1), latency: 0.03}
+		must.Do(t, m.run())
+		if m.q.Counts().Flaky != len(list) || len(m.chunks) > len(list) != alone || m.now > 300 {
+			t.Errorf("starts of %g s: %d chunks in %.0f s, %+v", overhead, len(m.chunks), m.now, m.q.Counts())
+		}
 	}
 }

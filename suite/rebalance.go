@@ -156,7 +156,7 @@ func (r rebalance) leave(from, to *slot, slots []slot) (o Order, ok bool) {
 		}
 		return Order{Withdraw: c.ID, Why: "another worker is free"}, true
 	}
-	if !r.q.opts.divisible() || c.keeps.After(r.now) || len(c.left) < spareLeast || c.fresh(to, r.now) {
+	if !r.q.opts.divisible() || c.Try > 1 || c.keeps.After(r.now) || len(c.left) < spareLeast || c.fresh(to, r.now) {
 		return o, false
 	}
 	o = Order{Release: c.ID}
