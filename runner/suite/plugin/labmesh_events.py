@@ -68,7 +68,7 @@ class Claims:
 
     def know(self, tests):
         """Takes all tests of the suite, of which any may be added."""
-        self._known = dict((as_read(self._name(test)), test) for test in tests)
+        self._known = {as_read(self._name(test)): test for test in tests}
         self._later = min(max((clock() - self._began) * PATIENCE_PART, PATIENCE_LEAST), PATIENCE_MOST)
         if self._shared:
             self.patience, self._later = self._later, 0
@@ -126,7 +126,7 @@ class Claims:
         return changed
 
     def _change(self, tests, at, lines):
-        left = dict((as_read(self._name(test)), test) for test in tests[at:])
+        left = {as_read(self._name(test)): test for test in tests[at:]}
         if self._later:
             self.patience, self._later = self._later, 0
         for line in lines:

@@ -407,7 +407,7 @@ def only(name, seen):
 
 def reason(report):
     if isinstance(report.longrepr, tuple) and len(report.longrepr) == 3:
-        path, line, text = report.longrepr
+        text = report.longrepr[2]
         return text[len("Skipped: "):] if text.startswith("Skipped: ") else text
     return str(report.longrepr)
 
@@ -512,6 +512,7 @@ def configuration(plan: dict, paths: "list[str]") -> "list[str]":
     try:
         import inspect
         from pathlib import Path
+
         from _pytest.config.findpaths import determine_setup
 
         known = inspect.signature(determine_setup).parameters
@@ -545,7 +546,7 @@ def free_of_place(file, place):
         import sqlite3
 
         data = sqlite3.connect(file)
-        for here in sorted(set([os.path.join(place, ""), os.path.join(os.path.realpath(place), "")])):
+        for here in sorted({os.path.join(place, ""), os.path.join(os.path.realpath(place), "")}):
             data.execute("UPDATE file SET path = substr(path, ?) WHERE substr(path, 1, ?) = ?", (len(here) + 1, len(here), here))
         data.commit()
         data.close()

@@ -8,20 +8,20 @@ import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
-import labmesh_events as helpers  # noqa: E402
+import labmesh_events as helpers
 
 sys.path.remove(HERE)
 sys.path[0] = os.getcwd()
 
-import argparse  # noqa: E402
-import copy  # noqa: E402
-import fnmatch  # noqa: E402
-import importlib  # noqa: E402
-import importlib.util  # noqa: E402
-import itertools  # noqa: E402
-import traceback  # noqa: E402
-import unittest  # noqa: E402
-import warnings  # noqa: E402
+import argparse
+import copy
+import fnmatch
+import importlib
+import importlib.util
+import itertools
+import traceback
+import unittest
+import warnings
 
 
 def options(args):
@@ -418,11 +418,11 @@ def main():
         helpers.list_all(plan, events, [name for _, name in every])
     code = 0
     if not plan.get("collect"):
-        have = set(name for _, name in tests)
+        have = {name for _, name in tests}
         for name in plan.get("cases", ()):
             if name not in have:
                 events.write("missing", id=name)
-        result = Result(events, plan, dict((id(test), name) for test, name in every), opts)
+        result = Result(events, plan, {id(test): name for test, name in every}, opts)
         events.write("collected")
         result.tests = tests
         try:
