@@ -114,11 +114,12 @@ func TestGoPathsLoseNoTest(t *testing.T) {
 	needProgram(t, "go")
 	b := newBed(t)
 	const text = "package p\n\nimport \"testing\"\n\nfunc TestA(t *testing.T) {}\nfunc TestB(t *testing.T) {}\n"
-	tree := map[string]string{"go.mod": goTree["go.mod"], "a/x_test.go": text, "a/b/x_test.go": text, "_old/x_test.go": text}
+	tree := map[string]string{"go.mod": goTree["go.mod"], "a/x_test.go": text, "a/b/x_test.go": text, "_old/x_test.go": text, "_own/go.mod": "module own\n", "_own/c/x_test.go": text}
 	for paths, want := range map[string]string{
 		"./a/b::TestA ./a/...": "./a/b::TestA ./a/b::TestB ./a::TestA ./a::TestB",
 		"./a::TestB ./a::":     "./a::TestA ./a::TestB",
 		"./a::TestB ./a/b/...": "./a::TestB ./a/b::TestA ./a/b::TestB",
+		"./_own/...":           "./_own/c::TestA ./_own/c::TestB",
 		"./_old/...":           "./_old::TestA ./_old::TestB",
 	} {
 		var got []string

@@ -220,12 +220,13 @@ func quoted(names []string) string {
 func goPattern(root, p string, alone bool) (string, error) {
 	dir := path.Clean(filepath.ToSlash(strings.TrimSuffix(p, "...")))
 	info, err := os.Stat(filepath.Join(root, filepath.FromSlash(dir)))
+	_, noModule := os.Stat(filepath.Join(root, filepath.FromSlash(dir), "go.mod")) // else Go runs in there, and does not see its name
 	switch {
 	case err != nil:
 		return "", fmt.Errorf("there is no %s here: check the path, and that the bundle holds it", p)
 	case !info.IsDir():
 		return "./" + path.Dir(dir), nil
-	case alone || hidden(path.Base(dir)):
+	case alone || hidden(path.Base(dir)) && noModule != nil:
 		return "./" + dir, nil
 	}
 	return "./" + dir + "/...", nil

@@ -130,13 +130,11 @@ func choosesItself(dir string) bool {
 // choice are the flags that have just these cases run. Where the package looks at -run, that stays as it was given, and -skip names the other tests.
 func (r *goRun) choice(cases []string) []string {
 	c, s := r.c, r.all[0]
-	byRun := []string{"-run=" + runPattern(cases, c.flags.run)}
-	if c.flags.skip != "" {
-		byRun = append(byRun, "-skip="+c.flags.skip)
-	}
-	if !s.chooses || slices.ContainsFunc(cases, func(id string) bool {
+	named := func(id string) bool {
 		return slices.Contains(c.conf.Paths, id) || strings.Contains(id[len(s.dirOf):], "/")
-	}) {
+	}
+	byRun := goChoice(runPattern(cases, c.flags.run), c.flags.skip)
+	if !s.chooses || slices.ContainsFunc(cases, named) {
 		return byRun
 	}
 	at := filepath.Join(c.a.Work(), filepath.FromSlash(s.dirOf))
@@ -144,11 +142,18 @@ func (r *goRun) choice(cases []string) []string {
 	if err != nil {
 		return byRun
 	}
-	skip := "^(" + quoted(slices.DeleteFunc(names, func(name string) bool { return s.want[name] != "" })) + ")$"
-	if c.flags.skip != "" {
-		skip += "|" + c.flags.skip
+	if others := slices.DeleteFunc(names, func(name string) bool { return s.want[name] != "" }); len(others) > 0 {
+		return goChoice(c.flags.run, c.flags.skip, "^("+quoted(others)+")$")
 	}
-	return []string{"-run=" + c.flags.run, "-skip=" + skip}
+	return goChoice(c.flags.run, c.flags.skip)
+}
+
+// goChoice writes -run and, where there is anything to skip, -skip, which Go has from 1.20 on.
+func goChoice(run string, skips ...string) []string {
+	if skips = slices.DeleteFunc(skips, func(pattern string) bool { return pattern == "" }); len(skips) > 0 {
+		return []string{"-run=" + run, "-skip=" + strings.Join(skips, "|")}
+	}
+	return []string{"-run=" + run}
 }
 
 // args are those of the n-th run.
