@@ -389,6 +389,23 @@ def load_tests(loader, tests, pattern):
     return unittest.TestSuite([SetsUp([*of(A), Inner(of(B))]), of(Plain), Backwards(of(C)), Called(of(D))])
 `
 
+const triesAgain = `
+import unittest
+tries = []
+class A(unittest.TestCase):
+    def run(self, result):
+        before = len(result.failures)
+        super().run(result)
+        if len(result.failures) > before:
+            result.stream.writeln("again: " + result.getDescription(self))
+            result.failures.pop()
+            super().run(result)
+    def test_never(self): self.fail()
+    def test_second_time(self):
+        tries.append(1)
+        self.assertEqual(len(tries), 2)
+`
+
 // TestPythonSuitesEndAsTheyDoAlone compares chunks with what pytest and unittest themselves say of each test.
 func TestPythonSuitesEndAsTheyDoAlone(t *testing.T) {
 	t.Parallel()
@@ -414,6 +431,9 @@ func TestPythonSuitesEndAsTheyDoAlone(t *testing.T) {
 		"what unittest takes for a module, and -k": {suite.Unittest, map[string]string{"test-old.py": "assert 0\n", "test_a.old.py": "assert 0\n", "test_a.py": "import unittest\nclass A(unittest.TestCase):\n" +
 			"    def test_a(self): pass\n    def test_b(self): pass\n    def made(self): self.fail()\ndef load_tests(loader, tests, pattern): return unittest.TestSuite([tests, A('made')])\n"}, "-c -k A.test_b"},
 		"packages that cannot be imported": {suite.Unittest, map[string]string{"bad/__init__.py": "import nowhere\n", "bad/test_a.py": "", "skips/__init__.py": "import unittest\nraise unittest.SkipTest('no')\n", "skips/test_a.py": ""}, ""},
+		"all that capfd has":               {suite.Pytest, map[string]string{"test_a.py": "def test_a(capfd):\n    print('x' * 1500000, 'secret', 'x' * 1500000)\n    assert 'secret' in capfd.readouterr().out\n"}, ""},
+		"the loader of unittest":           {suite.Unittest, map[string]string{"test_a.py": "import unittest\nunittest.defaultTestLoader.testMethodPrefix = 'check'\nclass A(unittest.TestCase):\n    def check_a(self): self.fail()\n"}, ""},
+		"a run that tries again":           {suite.Unittest, map[string]string{"test_a.py": triesAgain}, ""},
 		"nothing but skips":                {suite.Pytest, map[string]string{"test_a.py": "import pytest\npytest.importorskip('no_such_library')\n"}, ""},
 		"what is not collected": {suite.Pytest, map[string]string{
 			"test_skips.py": "import pytest\npytest.skip('no device', allow_module_level=True)\n", "test_lacks.py": "import pytest\npytest.importorskip('no_such_library')\ndef test_a(): pass\n",

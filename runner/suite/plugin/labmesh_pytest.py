@@ -456,17 +456,24 @@ def judge(reports):
 
 def bound_capture():
     """Keeps a test that prints without end from filling the memory: of what it
-    printed, only the beginning and the end are read back."""
+    printed, only the beginning and the end are read back. A test that reads it itself, by capfd, gets all."""
     try:
-        from _pytest.capture import FDCapture
+        from _pytest.capture import CaptureManager, FDCapture
 
-        plain = FDCapture.snap
+        plain, read, reports = FDCapture.snap, CaptureManager.read_global_capture, []
+
+        def read_for_report(self: CaptureManager) -> object:
+            reports.append(self)
+            try:
+                return read(self)
+            finally:
+                reports.pop()
 
         def snap(self):
             try:
                 f = self.tmpfile.buffer
                 size = os.fstat(f.fileno()).st_size
-                if size > 2 * CAPTURE_MAX:
+                if reports and size > 2 * CAPTURE_MAX:
                     f.seek(0)
                     head = f.read(CAPTURE_MAX)
                     f.seek(size - CAPTURE_MAX)
@@ -479,7 +486,7 @@ def bound_capture():
                 pass
             return plain(self)
 
-        FDCapture.snap = snap
+        FDCapture.snap, CaptureManager.read_global_capture = snap, read_for_report
     except Exception:
         pass
 

@@ -121,9 +121,9 @@ def name_of(file, test, seen):
 RANKS = ("passed", "skipped", "xfailed", "error", "failed")
 
 
-class Result(unittest.TestResult):
+class Result(unittest.TextTestResult):
     def __init__(self, events, plan, names, opts):
-        super().__init__(sys.stderr, None, None)
+        super().__init__(unittest.TextTestRunner().stream, True, 0)  # it prints nothing, and has what a run of a test's own may use
         self.events, self.plan, self.names = events, plan, names
         self.stack, self.out = open(plan["stack"], "a", encoding="utf-8"), sys.stderr  # which tests may replace
         helpers.dump_on_crash(self.stack)
@@ -132,6 +132,7 @@ class Result(unittest.TestResult):
         self.quarantine = set(plan.get("quarantine", ()))
         self.open = None  # the newest test, whose class may still have something to tear down
         self.own = ""  # a line on how it ended before that, unless it passed
+        self.before = 0  # what had gone wrong when it began
         self.began = 0
         self.tests = []  # with their names
         self.ended = {}  # name: [verdict, texts, seconds], from when it begins
@@ -145,24 +146,31 @@ class Result(unittest.TestResult):
         name, self.open = self.open, None
         helpers.unwatch()
         verdict, texts, seconds = self.ended[name]
+        if verdict in ("failed", "error") and self.ran and self.wrong() == self.before:
+            verdict, texts = "passed", []  # its own run has taken the failure back, as after another try
         if verdict == "passed" and not self.ran:
             verdict, texts = "skipped", ["its own run did not run it"]
         text = helpers.clip("\n".join(texts))
         self.events.write("end", id=name, verdict=verdict, seconds=round(seconds, 6), text=text)
+
+    def wrong(self) -> int:
+        """How much there is that makes unittest fail."""
+        return len(self.failures) + len(self.errors) + len(self.unexpectedSuccesses)
 
     def expect(self, name):
         """What happens from here on is for that test."""
         self.events.write("start", id=name)
         helpers.watch(self.stack, self.plan.get("timeout"))
 
-    def begin(self, test):
-        """A test begins with what is set up for its class and its module."""
+    def begin(self, test, said=0):
+        """A test begins with what is set up for its class and its module. Said counts what has gone wrong with it already."""
         name = self.names.get(id(test)) or test.id()
         if name in self.ended:
             return
         self.settle()
         self.ended[name] = ["passed", [], 0.0]
         self.open, self.ran, self.own = name, False, ""
+        self.before = self.wrong() - said
         self.expect(name)
         self.began = helpers.clock()
 
@@ -188,7 +196,7 @@ class Result(unittest.TestResult):
         if name is None:
             self.outside(test, text)
         else:
-            self.begin(test)  # unless it has: some are skipped without a start
+            self.begin(test, verdict in ("failed", "error"))  # unless it has: some are skipped without a start
             entry = self.ended[name]
             entry[0] = max(entry[0], verdict, key=RANKS.index)
             entry[1].append(text)
@@ -354,7 +362,7 @@ class Suite(unittest.TestSuite):
 
 def collect(plan, events, opts, around):
     """Each test that the paths of the plan name, with its own name. Around takes the suites that run it, by its id."""
-    loader, seen_files, taken = unittest.TestLoader(), set(), {}
+    loader, seen_files, taken = unittest.defaultTestLoader, set(), {}  # which modules may set up otherwise
     loader.testNamePatterns = [p if "*" in p else "*%s*" % p for p in opts.patterns] or None
     paths = helpers.paths_of(plan, events)
     for path in paths:
