@@ -205,7 +205,7 @@ import (
 func TestWhere(t *testing.T) {
 	_, file, _, _ := runtime.Caller(0)
 	dir, err := os.Getwd()
-	t.Fatal("at", filepath.Base(filepath.Dir(filepath.Dir(file))), dir == filepath.Dir(file), err)
+	t.Fatal("at", filepath.Base(filepath.Join(file, "..", "..", "..")), dir == filepath.Dir(file), err)
 }
 `}, suite.Config{Framework: suite.Go, Cases: []string{"./sub::TestWhere"}})
 		c := b.run(t, a)

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	placesName = ".places" // holds links to work directories
+	placesName = ".places" // holds links to the directories of attempts
 	placesMax  = 64
 )
 
@@ -25,18 +25,35 @@ func (a Attempt) Place() (path string, leave func()) {
 	if err := os.Mkdir(dir, dirMode); err == nil {
 		_ = os.Chmod(dir, passMode) // so that the tasks' user may pass; where it may not, Go will say so
 	}
-	leave = func() { _ = os.Remove(path) }
-	for _, its := range []func(at string) bool{
-		func(at string) bool { to, err := os.Readlink(at); return err == nil && to == a.Work() }, // since an earlier life of this node
-		func(at string) bool { return os.Symlink(a.Work(), at) == nil },
+	for _, its := range []func(link string) bool{
+		func(link string) bool { return workBehind(link) == a.Work() }, // since an earlier life of this node
+		func(link string) bool { return os.Symlink(a.Dir, link) == nil },
 	} {
 		for i := range placesMax {
-			if path = filepath.Join(dir, strconv.Itoa(i)); its(path) {
-				return path, leave
+			if link := filepath.Join(dir, strconv.Itoa(i)); its(link) {
+				return through(link), func() { _ = os.Remove(link) }
 			}
 		}
 	}
 	return a.Work(), func() {}
+}
+
+// through is the path of the work directory by a link to its attempt's directory. It is no link itself, which
+// filepath.Walk and find would not enter. Older nodes left links to the work directory.
+func through(link string) string {
+	if to, err := os.Readlink(link); err == nil && filepath.Base(to) == workName {
+		return link
+	}
+	return filepath.Join(link, workName)
+}
+
+// workBehind is the work directory that a link stands for; "" where it is no link.
+func workBehind(link string) string {
+	to, err := os.Readlink(link)
+	if err != nil || filepath.Base(to) == workName {
+		return to
+	}
+	return filepath.Join(to, workName)
 }
 
 // clearPlaces takes away links to attempts that are gone, as a node that was killed leaves them.
@@ -47,7 +64,7 @@ func clearPlaces(root string) error {
 	}
 	for _, l := range links {
 		at := filepath.Join(root, placesName, l.Name())
-		if _, err := os.Stat(at); err == nil {
+		if _, err := os.Stat(through(at)); err == nil {
 			continue
 		}
 		if err := os.Remove(at); err != nil {

@@ -27,6 +27,9 @@ func TestAttemptsHavePlacesInTurn(t *testing.T) {
 	two, _ := second.Place() // and its programs will outlive the node
 	leads(one, first)
 	leads(two, second)
+	if info, err := os.Lstat(one); err != nil || !info.IsDir() {
+		t.Errorf("%s is no directory that a walk would enter: %v", one, err)
+	}
 	leaveOne()
 	again, _ := third.Place()
 	if again != one {
@@ -43,5 +46,18 @@ func TestAttemptsHavePlacesInTurn(t *testing.T) {
 	}
 	if path, _ := first.Place(); path != one {
 		t.Errorf("the first has %s; want %s, which a gone attempt left", path, one)
+	}
+}
+
+func TestAPlaceOfAnOlderNodeIsTakenUp(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	a, link := Attempt{Dir: filepath.Join(root, "a", "1")}, filepath.Join(root, placesName, "3")
+	must.Do(t, os.MkdirAll(a.Work(), 0o700))
+	must.Do(t, os.Mkdir(filepath.Dir(link), 0o700))
+	must.Do(t, os.Symlink(a.Work(), link))
+	must.Do(t, clearPlaces(root))
+	if path, _ := a.Place(); path != link {
+		t.Errorf("what went on was at %s, and is taken up at %s", link, path)
 	}
 }
