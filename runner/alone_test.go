@@ -433,6 +433,7 @@ func TestPythonSuitesEndAsTheyDoAlone(t *testing.T) {
 		"packages that cannot be imported": {suite.Unittest, map[string]string{"bad/__init__.py": "import nowhere\n", "bad/test_a.py": "", "skips/__init__.py": "import unittest\nraise unittest.SkipTest('no')\n", "skips/test_a.py": ""}, ""},
 		"all that capfd has":               {suite.Pytest, map[string]string{"test_a.py": "def test_a(capfd):\n    print('x' * 1500000, 'secret', 'x' * 1500000)\n    assert 'secret' in capfd.readouterr().out\n"}, ""},
 		"the loader of unittest":           {suite.Unittest, map[string]string{"test_a.py": "import unittest\nunittest.defaultTestLoader.testMethodPrefix = 'check'\nclass A(unittest.TestCase):\n    def check_a(self): self.fail()\n"}, ""},
+		"the start of a run":               {suite.Unittest, map[string]string{"test_a.py": "import unittest\nup = []\nunittest.TestResult.startTestRun = lambda self: up.append(1)\nclass A(unittest.TestCase):\n    def test_a(self): assert up\n"}, ""},
 		"a run that tries again":           {suite.Unittest, map[string]string{"test_a.py": triesAgain}, ""},
 		"nothing but skips":                {suite.Pytest, map[string]string{"test_a.py": "import pytest\npytest.importorskip('no_such_library')\n"}, ""},
 		"what is not collected": {suite.Pytest, map[string]string{

@@ -437,12 +437,14 @@ def main():
             with warnings.catch_warnings():
                 if not sys.warnoptions:
                     warnings.simplefilter("default")  # as python3 -m unittest does: tests may count warnings
+                result.startTestRun()  # which modules may have replaced, to set up what all share
                 Suite(tests, claims, around, result)(result)
+                result.settle()
+                result.stopTestRun()
         except KeyboardInterrupt:
             events.write("interrupted", text="KeyboardInterrupt")
             events.write("done", code=130)
             raise
-        result.settle()
         code = 0 if result.wasSuccessful() else 1
     events.write("done", code=code)
     helpers.leave(code)
