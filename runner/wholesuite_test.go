@@ -98,6 +98,22 @@ func TestWhoHoldsAFixtureIsAsPytestHasIt(t *testing.T) {
 	runChunk(t, tree, suite.Config{Framework: suite.Pytest, Cases: ids("test_b.py::test_a")}).want(t, "test_b.py::test_a", labmesh.TestError, "the last to share it: test_b.py::test_b")
 }
 
+// TestProgramsThatTestsStartAreNotSetUpForUs: one that forgets to flush, or depends on the order of a set, would pass.
+func TestProgramsThatTestsStartAreNotSetUpForUs(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const text = `
+import os, sys, unittest
+class A(unittest.TestCase):
+    def test_it(self):
+        print("\udc80 ✓")
+        self.assertTrue(sys.flags.dont_write_bytecode)
+        self.assertFalse({"PYTHONHASHSEED", "PYTHONUNBUFFERED", "PYTHONIOENCODING", "PYTHONDONTWRITEBYTECODE"} & set(os.environ))
+`
+	conf := suite.Config{Suite: "s", Framework: suite.Unittest, Cases: ids("test_a.py::A::test_it")}
+	runChunk(t, map[string]string{"test_a.py": text}, conf).want(t, "test_a.py::A::test_it", labmesh.TestPassed, "")
+}
+
 // TestACheckOfTheSessionFailsNoCollection, in which no test has run.
 func TestACheckOfTheSessionFailsNoCollection(t *testing.T) {
 	t.Parallel()

@@ -35,6 +35,7 @@ type plan struct {
 	Timeout    float64  `json:"timeout,omitempty"` // seconds until the stacks of a test are written
 	FailFast   bool     `json:"fail_fast,omitempty"`
 	Quarantine []string `json:"quarantine,omitempty"`
+	HashSeed   string   `json:"hash_seed,omitempty"`
 	Events     string   `json:"events"` // files for what it writes
 	Stack      string   `json:"stack"`
 	Cache      string   `json:"cache"`
@@ -126,13 +127,21 @@ func (c *pyChunk) placesOf(cases []string) places {
 	return labmesh.PlacesOf(cases, all)
 }
 
-// interpreter is the n-th interpreter of the chunk.
+// interpreter is the n-th interpreter of the chunk. It is set up by flags, not by variables, which the programs that tests start would get too.
 func (c *pyChunk) interpreter(n int) worker.Program {
-	env := []string{"PYTHONDONTWRITEBYTECODE=1", "PYTHONUNBUFFERED=1", "PYTHONIOENCODING=utf-8:backslashreplace"}
-	if c.conf.Suite != "" { // sets have the same order in all interpreters of a run, and another in the next run
-		env = append(env, fmt.Sprintf("PYTHONHASHSEED=%d", max(crc32.ChecksumIEEE([]byte(c.conf.Suite)), 1)))
+	p := worker.Program{Name: c.py, Args: []string{"-B", "-u", c.file("labmesh_" + string(c.conf.Framework) + ".py"), c.file("plan." + strconv.Itoa(n))}, Grace: grace}
+	if seed := c.hashSeed(); seed != "" { // there is no flag for it: the interpreter takes it out again
+		p.Env = []string{"PYTHONHASHSEED=" + seed}
 	}
-	return worker.Program{Name: c.py, Args: []string{c.file("labmesh_" + string(c.conf.Framework) + ".py"), c.file("plan." + strconv.Itoa(n))}, Grace: grace, Env: env}
+	return p
+}
+
+// hashSeed gives sets the same order in all interpreters of a run, and another in the next run; "" for a chunk of no run.
+func (c *pyChunk) hashSeed() string {
+	if c.conf.Suite == "" {
+		return ""
+	}
+	return fmt.Sprint(max(crc32.ChecksumIEEE([]byte(c.conf.Suite)), 1))
 }
 
 // unpackPlugins writes our Python files beside the attempt's work directory.
@@ -172,7 +181,7 @@ func (c *pyChunk) interpret(ctx context.Context, n int, p plan, s *session) (pro
 func (c *pyChunk) writePlan(n int, p plan) (plan, error) {
 	number := strconv.Itoa(n)
 	p.Events, p.Stack, p.Cache = c.file("events."+number), c.file("stack."+number), filepath.Join(c.a.Tmp(), "pytest_cache")
-	p.Coverage = c.file(pyCoverOf + number)
+	p.Coverage, p.HashSeed = c.file(pyCoverOf+number), c.hashSeed()
 	p.Compiled, p.Released, p.Listed = c.file(compiledName), c.file(releasedName), c.file(listedName)
 	if n > 0 {
 		p.Before = c.work.written

@@ -330,9 +330,16 @@ def paths_of(plan: dict, events: Events) -> "list[str]":
     return paths
 
 
-def load_plan():
+def load_plan() -> dict:
+    """Reads the plan, and sets up for this interpreter alone what the programs that tests start are not to get."""
     with open(sys.argv[1], encoding="utf-8") as f:
-        return json.load(f)
+        plan = json.load(f)
+    if os.environ.get("PYTHONHASHSEED", "") == plan.get("hash_seed"):
+        del os.environ["PYTHONHASHSEED"]
+    if "PYTHONIOENCODING" not in os.environ and hasattr(sys.stdout, "reconfigure"):
+        for stream in sys.stdout, sys.stderr:
+            stream.reconfigure(encoding="utf-8", errors="backslashreplace")
+    return plan
 
 
 def watch(stack, seconds):
