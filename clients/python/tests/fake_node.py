@@ -114,7 +114,10 @@ class FakeNode:
             thread.join()
             for job in self.jobs.values():
                 if job.process.poll() is None:
-                    os.killpg(job.process.pid, signal.SIGKILL)
+                    try:
+                        os.killpg(job.process.pid, signal.SIGKILL)
+                    except ProcessLookupError:
+                        pass  # it has just ended
                 job.process.wait()
                 for pipe in (job.process.stdin, job.process.stdout, job.process.stderr):
                     assert pipe
