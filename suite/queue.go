@@ -42,7 +42,7 @@ func New(cases []Case, opts Options) *Queue {
 		opts: opts, out: underway{chunks: map[ChunkID]*chunk{}}, known: map[labmesh.WorkerID]*worker{},
 		times: estimate.NewTimes(usual), start: estimate.Start{Seconds: opts.Start},
 	}
-	q.verdicts = verdicts{opts: &q.opts, byWork: make(map[estimate.Work]*item, len(cases)), down: map[string]bool{}}
+	q.verdicts = verdicts{opts: &q.opts, byWork: make(map[estimate.Work]*item, len(cases)), called: map[report]string{}, down: map[string]bool{}}
 	q.backlog = backlog{together: opts.Together, named: map[string]int{}}
 	for _, c := range cases {
 		if q.verdicts.byWork[c.work()] != nil {

@@ -8,12 +8,13 @@ import (
 )
 
 // Resumed takes in what a chunk recorded in an earlier run of the same suite, before any chunk of this run.
+// Files that are run as one run again: no record says that all their tests have ended.
 func (q *Queue) Resumed(src Source, cases []labmesh.TestCase, now time.Time) {
 	q.guess(now)
 	var items []*item
 	for _, tc := range cases {
 		it := q.verdicts.byWork[work(tc.File, tc.Name, tc.Params)]
-		if it != nil && (it.at == waiting || it.at == retrying) && !slices.Contains(items, it) {
+		if it != nil && !it.Case.Whole && (it.at == waiting || it.at == retrying) && !slices.Contains(items, it) {
 			items = append(items, it)
 		}
 	}

@@ -56,3 +56,14 @@ func TestShardsAndQuarantineAreReadAsTheyAreWritten(t *testing.T) {
 		t.Errorf("%q: %v", q, err)
 	}
 }
+
+// TestFilesThatAreRunAsOneRunAgain, and their tests count once.
+func TestFilesThatAreRunAsOneRunAgain(t *testing.T) {
+	t.Parallel()
+	q := suite.New([]suite.Case{{ID: "a", File: "a", Whole: true}, {ID: "b", File: "b", Whole: true}}, suite.Options{})
+	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
+	q.Resumed(suite.Source{Task: "t", Attempt: 1, Worker: "w1"}, []labmesh.TestCase{{File: "a", Verdict: labmesh.TestPassed}, {File: "b", Name: "one", Verdict: labmesh.TestPassed}}, start)
+	if n := q.Counts(); n.Total != 2 || n.Done() != 0 {
+		t.Errorf("%+v", n)
+	}
+}

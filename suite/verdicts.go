@@ -32,14 +32,10 @@ type item struct {
 	gauge   bool               // the estimate is good enough to tell a worker's speed by
 	urged   bool               // it was to come next in its chunk
 	only    bool               // its home alone has it
-	mates   *mates             // nil for one that is tried again alone
-}
-
-// mates are files that were run at once, of which a test failed that the report gives to none of them: they are tried again
-// together, as each alone would not tell whether it was that test's.
-type mates struct {
-	items []*item
-	task  labmesh.TaskID // that ran them first
+	first   labmesh.TaskID     // of a file that is run as one: the task that first ran it to its end
+	// mates are the files that were run at once with it, if a test failed that the report gives to none of them. They are tried
+	// again together, as each alone would not tell whether it was that test's.
+	mates []*item
 }
 
 // again are the cases to be tried again with it, and itself.
@@ -47,7 +43,7 @@ func (it *item) again() []*item {
 	if it.mates == nil {
 		return []*item{it}
 	}
-	return slices.DeleteFunc(slices.Clone(it.mates.items), func(one *item) bool { return one.at != retrying })
+	return slices.DeleteFunc(slices.Clone(it.mates), func(one *item) bool { return one.at != retrying })
 }
 
 // place says where a case is.
@@ -74,6 +70,7 @@ type verdicts struct {
 	opts     *Options
 	items    []*item // in the order of collection; those first seen in a record at the end
 	byWork   map[estimate.Work]*item
+	called   map[report]string // the names that apart gave
 	counts   Counts
 	failures int             // runs that failed, and those after them
 	lost     int             // cases that failed for good
@@ -114,26 +111,33 @@ func (v *verdicts) of(c *chunk, src Source, tc *labmesh.TestCase) *item {
 	return v.strange(tc)
 }
 
+// report is a test as the report of a command has it.
+type report struct {
+	test estimate.Work
+	task labmesh.TaskID // that ran it first; "" where its file says whose it is
+}
+
 // apart gives a test another name where one of another chunk has its own. Of files that are run as one a report may not say
 // which a test is of; then those of all files may be called the same, and are not tries of one test.
 func (v *verdicts) apart(c *chunk, src Source, tc *labmesh.TestCase) {
-	if len(c.items) == 0 || slices.ContainsFunc(c.items, func(it *item) bool { return !it.Case.Whole || it.Case.File == tc.File }) {
+	if len(c.items) == 0 || slices.ContainsFunc(c.items, func(it *item) bool { return !it.Case.Whole }) {
 		return
 	}
-	first := src.Task
-	if mates := c.items[0].mates; mates != nil {
-		first = mates.task
-	} else if c.Try > 1 {
+	told := report{test: work(tc.File, tc.Name, tc.Params)}
+	if !slices.ContainsFunc(c.items, func(it *item) bool { return it.Case.File == tc.File }) {
+		told.task = cmp.Or(c.items[0].first, src.Task)
+	}
+	if name, ok := v.called[told]; ok {
+		tc.Name = name
 		return
 	}
-	name := tc.Name
-	for n := 2; ; n++ {
-		it := v.byWork[work(tc.File, tc.Name, tc.Params)]
-		if it == nil || it.Case.Whole || slices.ContainsFunc(it.Runs, func(r Run) bool { return r.Task == first }) {
-			return
+	for name, n := tc.Name, 2; ; n++ {
+		if it := v.byWork[work(tc.File, tc.Name, tc.Params)]; it == nil || it.Case.Whole {
+			break
 		}
 		tc.Name = fmt.Sprintf("%s (%d)", name, n)
 	}
+	v.called[told] = tc.Name
 }
 
 // strange makes a case of a record of one that nobody had collected.
@@ -263,10 +267,10 @@ func (v *verdicts) wholeEnded(it *item, c *chunk, src Source, end End) (again bo
 			cases++
 		}
 	}
+	it.first = cmp.Or(it.first, src.Task)
 	if unnamed && it.mates == nil {
-		together := &mates{c.items, src.Task}
 		for _, one := range c.items {
-			one.mates = together
+			one.mates = c.items
 		}
 	}
 	if cases > 0 || c.Try > 1 && c.seen > 0 {
