@@ -177,8 +177,10 @@ func (p *plan) onward(s slot) []*item {
 		}
 	}
 	switch it := later[longest]; {
-	case p.urgent(it):
+	case p.urgent(it) && p.passes(s, later[:longest], it):
 		later = later[longest:]
+	case p.urgent(it): // nothing is to come between
+		later, goal = later[:longest+1], math.Inf(1)
 	case it.sure: // there is to be time for it
 		goal = max(min(goal, p.rest()-it.guess/s.w.Speed()), growLeast)
 	}
@@ -189,6 +191,24 @@ func (p *plan) onward(s slot) []*item {
 		}
 	}
 	return f.items
+}
+
+// passes reports whether a slot is to pass over cases for the sake of an urgent one. What no other interpreter can still come to needs a
+// fresh one, and that must be worth its start.
+func (p *plan) passes(s slot, over []*item, urgent *item) bool {
+	reach := urgent.number
+	for _, o := range p.slots {
+		if o.grows() && o.last != s.last {
+			reach = min(reach, o.last.reach())
+		}
+	}
+	behind := 0.0
+	for _, it := range over {
+		if it.number <= reach {
+			behind += it.guess
+		}
+	}
+	return behind == 0 || min(behind, urgent.guess)/s.w.Speed() > passWorth*s.w.start.Seconds
 }
 
 // urgent reports whether a case takes so large a part of what is left for all that it is not to wait for its turn.

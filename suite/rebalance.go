@@ -36,6 +36,8 @@ const (
 	// A case is urgent that takes a part of what is left for all, one in urgentPart, and urgentLeast seconds at least.
 	urgentPart  = 2.0
 	urgentLeast = 1.0
+	// passWorth is how many times its start a fresh interpreter must gain, for an urgent case to leave others to it.
+	passWorth = 2.0
 )
 
 // divisible reports whether chunks under way give cases back.
@@ -170,7 +172,7 @@ func (r rebalance) leave(from, to *slot, slots []slot) (o Order, ok bool) {
 	default:
 		o.Cases = c.later(seconds, -1)
 	}
-	if len(o.Cases) == 0 {
+	if len(o.Cases) == 0 || !to.grows() && c.takes(o.Cases)/from.w.Speed() < max(divideWorth, crumbs*to.start()) {
 		return o, false
 	}
 	c.asked = r.now
@@ -187,6 +189,17 @@ func (c *chunk) fresh(to *slot, now time.Time) bool {
 		return c.seen == 0 && now.Sub(c.handed) < keepsBriefly
 	}
 	return now.Sub(c.started).Seconds() <= freshStarts*c.worker.start.Seconds
+}
+
+// takes is how many seconds at speed 1 these cases of a chunk take.
+func (c *chunk) takes(ids []string) (seconds float64) {
+	which := setOf(ids)
+	for it, guess := range c.left {
+		if which[it.Case.ID] {
+			seconds += guess
+		}
+	}
+	return seconds
 }
 
 // later are the last cases of a chunk that take so many seconds at speed 1, as far as they come after a place in the suite.

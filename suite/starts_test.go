@@ -72,3 +72,24 @@ func TestFilesWithAStartOfTheirOwnAreShared(t *testing.T) {
 		}
 	}
 }
+
+// TestNoInterpreterIsStartedForCrumbs: neither for what two slots would pass over, each for a long test, nor for quick tests behind one.
+func TestNoInterpreterIsStartedForCrumbs(t *testing.T) {
+	t.Parallel()
+	for first := 250; first < 320; first += 3 {
+		truths := map[string]truth{}
+		var list []suite.Case
+		for i := range 340 {
+			one := suite.Case{File: fmt.Sprintf("test_%d.py", i/85), Name: fmt.Sprint("test_", i), Seconds: 0.012}
+			if one.ID = one.File + "::" + one.Name; i == first || i == 328 {
+				one.Seconds = 1.3
+			}
+			list, truths[one.ID] = append(list, one), truth{seconds: one.Seconds}
+		}
+		m := &model{q: suite.New(list, suite.Options{Overhead: 1, Divisible: true}), cases: truths, workers: machines(1, 1), latency: 0.02, ahead: 1, files: 8}
+		m.workers[0].Slots = 2
+		if err := m.run(); err != nil || len(m.chunks) != 2 {
+			t.Errorf("long tests at %d and 328: %d interpreters in %.1f s, %v", first, len(m.chunks), m.now, err)
+		}
+	}
+}
