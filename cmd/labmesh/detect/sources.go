@@ -17,12 +17,15 @@ import (
 // pythonPatience bounds the question to the interpreter here.
 const pythonPatience = 3 * time.Second
 
+// inFind leads to a key of the table `packages.find` of setuptools, whether that is a section or within a line.
+const inFind = `(?:packages\.find\].*\n(?:(?:[^\[\n].*)?\n)*?\s*|\bfind\.|\bfind\s*=\s*\{[^}]*?)`
+
 // sourceSigns are how projects name the directories that hold their packages, in pyproject.toml, setup.cfg and setup.py.
 var sourceSigns = []*regexp.Regexp{
 	regexp.MustCompile(`(?m)^\s*(?:package[-_]dir|python-source)\s*=\s*["']([^"']+)["']`),         // pdm, maturin
 	regexp.MustCompile(`package[-_]dir\s*=\s*(?:dict\()?\{?\s*["']{2}\s*[:=]\s*["']([^"']+)["']`), // setuptools
 	regexp.MustCompile(`(?m)^package_dir\s*=\s*(?:\n\s+)?=\s*(\S+)`),                              // in setup.cfg
-	regexp.MustCompile(`(?m)^\s*where\s*=\s*\[?\s*["']?([^"'\s,\]]+)`),                            // setuptools, flat
+	regexp.MustCompile(inFind + `where\s*=\s*\[?\s*["']?([^"'\s,\]]+)`),                           // setuptools, found
 	regexp.MustCompile(`find_(?:namespace_)?packages\(\s*(?:where\s*=\s*)?["']([^"']+)["']`),      // in setup.py
 	regexp.MustCompile(`\bfrom\s*=\s*["']([^"']+)["']`),                                           // poetry
 	regexp.MustCompile(`(?m)^\s*packages\s*=\s*\[\s*["']([^"'/]+)/[^"']+["']`),                    // hatch
