@@ -101,10 +101,12 @@ func (b *backlog) inOrder(which func(*item) bool) (items []*item) {
 	return items
 }
 
-// retry has a case be tried again.
-func (b *backlog) retry(it *item) {
-	it.at = retrying
-	b.retries = append(b.retries, it)
+// retry has cases be tried again.
+func (b *backlog) retry(items ...*item) {
+	for _, it := range items {
+		it.at = retrying
+	}
+	b.retries = append(b.retries, items...)
 }
 
 // stray has a case be looked for by its place.

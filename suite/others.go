@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"maps"
 	"math"
 	"regexp"
 	"slices"
@@ -35,13 +36,7 @@ func (q *Queue) Others(cases []Case) (added int) {
 			missing[alias(&it.Case)]++
 		}
 	}
-	q.verdicts.remove(func(it *item) bool {
-		gone := it.Case.Skipped != "" && ran[it.Case.File]
-		if gone {
-			delete(q.verdicts.byWork, it.Case.work())
-		}
-		return gone
-	})
+	q.verdicts.remove(func(it *item) bool { return it.Case.Skipped != "" && ran[it.Case.File] })
 	for _, c := range cases {
 		if q.verdicts.byWork[c.work()] != nil || c.Skipped != "" {
 			continue
@@ -63,6 +58,51 @@ func (q *Queue) Others(cases []Case) (added int) {
 		added++
 	}
 	return added
+}
+
+// renamed settles the cases that a chunk ran by other names, and returns those to be tried again. A chunk that began before the
+// cases were known has its own list, and parameters may hold the time. Its records that nobody collected are of the cases that
+// it has no record of, where a function has as many of the ones as of the others. On another machine they must also be alike but
+// for numbers: that may have other devices.
+func (v *verdicts) renamed(c *chunk, src Source) (again []*item) {
+	kin := func(it *item, home labmesh.WorkerID) string {
+		if home == c.Worker && it.Case.Params != "" {
+			return it.Case.File + "::" + it.Case.Name
+		}
+		return alias(&it.Case)
+	}
+	left, home := map[string][]*item{}, labmesh.WorkerID("")
+	for _, it := range c.items {
+		if _, ok := c.left[it]; ok && !it.only {
+			home = it.Case.Home
+			left[kin(it, home)] = append(left[kin(it, home)], it)
+		}
+	}
+	others := map[string][]*item{}
+	for _, it := range v.items {
+		if it.strange && it.Last().Task == src.Task {
+			others[kin(it, home)] = append(others[kin(it, home)], it)
+		}
+	}
+	gone := map[*item]bool{}
+	for _, name := range slices.Sorted(maps.Keys(others)) {
+		if len(left[name]) != len(others[name]) {
+			continue
+		}
+		for i, it := range left[name] {
+			other := others[name][i]
+			gone[other] = true
+			delete(c.left, it)
+			v.counts.add(&it.Result, -1)
+			it.Runs, it.Verdict = other.Runs, other.Verdict
+			v.counts.add(&it.Result, 1)
+			if v.settle(it) {
+				again = append(again, it)
+			}
+		}
+	}
+	v.remove(func(it *item) bool { return gone[it] })
+	return again
 }
 
 // begunWith is the chunk that has a case since before it was known; nil where there is none.

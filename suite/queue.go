@@ -295,6 +295,9 @@ func (q *Queue) Ended(id ChunkID, src Source, end End, now time.Time) {
 	}
 	delete(q.out.chunks, id)
 	c.worker.ended(c, end, now)
+	if c.blind {
+		q.backlog.retry(q.verdicts.renamed(c, src)...)
+	}
 	absent := setOf(end.Absent)
 	first := true
 	for _, it := range c.items {

@@ -31,6 +31,7 @@ type item struct {
 	moved   bool               // it was taken back from a chunk that waited, for another worker: once is enough
 	gauge   bool               // the estimate is good enough to tell a worker's speed by
 	urged   bool               // it was to come next in its chunk
+	strange bool               // nobody had collected it when its record came
 	only    bool               // its home alone has it
 	first   labmesh.TaskID     // of a file that is run as one: the task that first ran it to its end
 	// mates are the files that were run at once with it, if a test failed that the report gives to none of them. They are tried
@@ -97,6 +98,9 @@ func (v *verdicts) remove(which func(*item) bool) {
 		if gone {
 			v.counts.add(&it.Result, -1)
 		}
+		if gone && !it.Case.Whole {
+			delete(v.byWork, it.Case.work())
+		}
 		return gone
 	})
 }
@@ -153,7 +157,7 @@ func (v *verdicts) strange(tc *labmesh.TestCase) *item {
 			return again
 		}
 	}
-	it := &item{Result: Result{Case: c}, at: settled}
+	it := &item{Result: Result{Case: c}, at: settled, strange: true}
 	v.items = append(v.items, it)
 	v.byWork[w] = it
 	v.counts.add(&it.Result, 1)
@@ -194,9 +198,11 @@ func (v *verdicts) ran(it *item, run Run, mine bool) (again bool) {
 	it.Flaky = bad && !it.Verdict.Bad()
 	it.Case.Quarantined = it.Case.Quarantined || run.Quarantined
 	v.counts.add(&it.Result, 1)
-	if !mine {
-		return false
-	}
+	return mine && v.settle(it)
+}
+
+// settle says what follows from the last run of a case, and reports whether it is to be tried again.
+func (v *verdicts) settle(it *item) (again bool) {
 	it.at = settled
 	switch {
 	case !it.Verdict.Bad():

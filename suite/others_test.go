@@ -1,0 +1,43 @@
+package suite_test
+
+import (
+	"testing"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/suite"
+)
+
+// TestWhatTheFirstChunkCallsOtherwiseRunsOnce, where another interpreter has said what the cases are.
+func TestWhatTheFirstChunkCallsOtherwiseRunsOnce(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		by          labmesh.WorkerID
+		listed, ran []string
+		total, next int // cases, and the try of the next chunk
+	}{
+		"the time":                    {"home", []string{"12:01", "x", "noon 1"}, []string{"12:02", "x", "noon 2"}, 3, 2},
+		"chance":                      {"home", []string{"qz"}, []string{"wy"}, 1, 2},
+		"the time on another machine": {"other", []string{"12:01"}, []string{"12:02"}, 1, 2},
+		"another device":              {"other", []string{"cuda"}, []string{"mps"}, 2, 1},
+		"not as many":                 {"home", []string{"1", "2"}, []string{"3"}, 3, 1},
+	} {
+		var cases []suite.Case
+		for _, p := range c.listed {
+			cases = append(cases, suite.Case{ID: "f.py::t[" + p + "]", File: "f.py", Name: "t", Params: p, Home: "home"})
+		}
+		records := make([]labmesh.TestCase, len(c.ran))
+		for i, p := range c.ran {
+			records[i] = labmesh.TestCase{File: "f.py", Name: "t", Params: p, Verdict: labmesh.TestPassed}
+		}
+		records[0].Verdict = labmesh.TestFailed
+		q := suite.New(cases, suite.Options{Retries: 1})
+		q.SetWorkers([]suite.Worker{{ID: c.by, Slots: 1, Speed: 1}})
+		first, src := q.Opened(c.by, suite.Share{Parts: 1}, start), suite.Source{Task: "t", Attempt: 1, Worker: c.by}
+		q.Recorded(first.ID, src, 0, records, start)
+		q.Ended(first.ID, src, suite.End{Started: true, Cause: labmesh.CauseExit}, start)
+		next := hand(t, q, start)
+		if n := q.Counts(); n.Total != c.total || n.Failed != 1 || next.Try != c.next || next.Cases[0].Params != c.listed[0] {
+			t.Errorf("%s: %+v, and next is %+v", name, n, next)
+		}
+	}
+}
