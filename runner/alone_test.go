@@ -50,7 +50,7 @@ with open(os.environ["SAID"], "w") as f:
 `
 
 // ranks are the verdicts from the best to the worst. A test has that of its worst phase.
-var ranks = []string{"passed", "skipped", "xpassed", "xfailed", "error", "failed"}
+var ranks = []string{"passed", "xpassed", "skipped", "xfailed", "error", "failed"}
 
 // saidAlone is how the framework counts each test of a tree, and its exit code, -1 where it did not come to its end.
 func saidAlone(t *testing.T, framework suite.Framework, tree map[string]string, args ...string) (said map[string]string, code int) {
@@ -176,6 +176,8 @@ def test_fails_and_skips_after(skips_after): assert 0
 def test_x(): assert 0
 @pytest.mark.xfail
 def test_x_passes(): pass
+@pytest.mark.xfail
+def test_x_passes_and_skips_after(skips_after): pass
 @pytest.mark.xfail(strict=True)
 def test_x_strict(): pass
 @pytest.mark.xfail(raises=KeyError)

@@ -413,7 +413,7 @@ def reason(report):
 
 
 # How verdicts rank: what comes later in a test makes one worse, never better.
-RANKS = ("passed", "skipped", "xpassed", "xfailed", "error", "failed")
+RANKS = ("passed", "xpassed", "skipped", "xfailed", "error", "failed")
 
 
 def verdict_of(report):
