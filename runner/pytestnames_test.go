@@ -111,6 +111,20 @@ func TestParametersThatChange(t *testing.T) {
 	c.want(t, gone, labmesh.TestError, "there is no such test here now")
 }
 
+// TestParametersThatChangeInPart, as a sample of a few values does: the name of one may be at the place of another.
+func TestParametersThatChangeInPart(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	b := newBed(t)
+	tree := map[string]string{"test_a.py": "import pytest\n@pytest.mark.parametrize('v', [2, 3, 4])\ndef test_v(v): assert v != 4\n"}
+	asked := ids("test_a.py::test_v[1] test_a.py::test_v[2] test_a.py::test_v[3]")
+	c := b.run(t, b.attempt(t, tree, suite.Config{Suite: "s", Framework: suite.Pytest, Cases: asked, Places: labmesh.PlacesOf(asked, asked)}))
+	c.want(t, asked[0], labmesh.TestFailed, "assert 4 != 4")
+	if c.result.Passed != 2 {
+		t.Error(c.verdicts())
+	}
+}
+
 const spawns = `
 import multiprocessing, os, unittest
 

@@ -286,8 +286,15 @@ def find_by_place(places, names):
         kin.setdefault(kin_of(name), []).append(at)
     for name, place in places.items():
         same = kin.get(kin_of(name), ())
-        if name not in have and len(same) == place["of"]:
-            found[same[place["at"]]] = name
+        if name in have or len(same) != place["of"]:
+            continue
+        at = same[place["at"]]
+        for _ in same:  # by chance the test there may be called like another that is asked for, whose place is free then
+            other = places.get(names[at])
+            if other is None or other["of"] != len(same):
+                found[at] = name
+                break
+            at = same[other["at"]]
     return found
 
 
