@@ -135,3 +135,39 @@ func TestAnXFailMarkExcusesNoFixtureThatOutlastsItsTest(t *testing.T) {
 		b.run(t, b.attempt(t, tree, suite.Config{Framework: suite.Pytest, Cases: []string{id}})).want(t, id, want, "")
 	}
 }
+
+const fixturesThatTake = `
+import json, os, resource, sys, pytest
+opened = []
+sys.addaudithook(lambda event, args: opened.append(args) if event == "open" else None)
+@pytest.fixture
+def no_files():
+    before = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (3, before[1]))
+    yield
+    resource.setrlimit(resource.RLIMIT_NOFILE, before)
+@pytest.fixture
+def watched():
+    opened.clear()
+    yield
+    assert not opened
+def test_descriptors(no_files): pass
+def test_audit(watched): pass
+def test_encoder(monkeypatch): monkeypatch.setattr(json, "_default_encoder", json.JSONEncoder(indent=2))
+def test_reused():
+    for fd in range(3, 64):
+        try:
+            if os.readlink("/proc/self/fd/%d" % fd).endswith("released"): os.dup2(os.open(os.devnull, os.O_RDONLY), fd)
+        except OSError: pass
+def test_last(monkeypatch): monkeypatch.setattr(os, "stat", None)
+`
+
+// TestFixturesMayTakeWhatTheRunnerUses: it says what became of a test, and looks for the next, while they are up.
+func TestFixturesMayTakeWhatTheRunnerUses(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	c := runChunk(t, map[string]string{"test_a.py": fixturesThatTake}, suite.Config{Framework: suite.Pytest, Share: &suite.Share{Parts: 1}, Paths: []string{"."}})
+	if !c.outcome.OK || c.result.Passed != 5 {
+		t.Errorf("%s%+v", c.verdicts(), c.outcome)
+	}
+}

@@ -3,7 +3,7 @@
 An event is one line of JSON, appended to a file in one write. Only the process
 that was started writes: a child that a test forks and that runs on does not.
 """
-import fcntl
+import contextlib
 import gc
 import json
 import marshal
@@ -14,12 +14,15 @@ import time
 import warnings
 import zlib
 from collections.abc import Callable
-from types import CodeType
+from fcntl import LOCK_EX, LOCK_UN, flock, ioctl
+from types import CodeType, SimpleNamespace
 
 TEXT_MAX = 3500  # characters of one message
 
-_own = (os.open, os.write, os.close, os.getpid, os.getpid(), json.dumps)  # tests may replace these
-_clock = (time.perf_counter, time.sleep)  # in a tuple, where what freezes clocks does not find it
+# Tests may replace these in their modules, and this code runs while their fixtures are up.
+_own = SimpleNamespace(open=os.open, write=os.write, pread=os.pread, fstat=os.fstat, getpid=os.getpid, flock=flock,
+                       dumps=json.JSONEncoder().encode, loads=json.JSONDecoder().decode, clock=time.perf_counter, sleep=time.sleep)
+_pid = os.getpid()
 here = os.getcwd()  # where the suite is: modules and tests may go elsewhere
 
 PATIENCE_PART = 0.5  # of the time that it took to collect a suite: for more tests of it to come, before another must collect it again
@@ -28,27 +31,43 @@ PATIENCE_LEAST, PATIENCE_MOST = 2, 20  # seconds: who runs the suite says when t
 
 def clock():
     """Seconds on a clock that goes on whatever tests do to theirs."""
-    return _clock[0]()
+    return _own.clock()
+
+
+class Held:
+    """A file that stays open: tests may take on another user, or use up the descriptors. Where one has closed it, it is opened again."""
+
+    def __init__(self, path: str, flags: int) -> None:
+        self._path, self._flags, self._fd, self._which = path, flags, -1, (0, 0)
+        with contextlib.suppress(OSError):  # whoever needs it will find out
+            self.fd()
+
+    def fd(self) -> int:
+        try:
+            if self._identity() == self._which:
+                return self._fd
+        except OSError:
+            pass
+        self._fd = _own.open(self._path, self._flags, 0o600)
+        self._which = self._identity()
+        return self._fd
+
+    def _identity(self) -> "tuple[int, int]":
+        found = _own.fstat(self._fd)
+        return found.st_dev, found.st_ino
 
 
 class Events:
     def __init__(self, path):
-        self._path = path
+        self._file = Held(path, os.O_WRONLY | os.O_APPEND | os.O_CREAT)
 
     def write(self, kind, **more):
-        opened, wrote, closed, pid, me, dumps = _own
-        if pid() != me:
+        if _own.getpid() != _pid:
             return
         more["e"] = kind
-        line = dumps(more) + "\n"
-        # Opened each time: a test that closes all file descriptors costs no verdict.
-        fd = opened(self._path, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o600)
-        try:
-            data = line.encode("ascii")
-            while data:
-                data = data[wrote(fd, data):]
-        finally:
-            closed(fd)
+        data, fd = (_own.dumps(more) + "\n").encode("ascii"), self._file.fd()
+        while data:
+            data = data[_own.write(fd, data):]
 
 
 class Claims:
@@ -58,8 +77,8 @@ class Claims:
     learns from the events which test is next, and names others: one that is given back in a line, a list of more, or an
     object with a list of those that are to come next."""
 
-    def __init__(self, plan, events, name, _os=(os.open, fcntl.flock, fcntl.LOCK_EX, os.pread, os.close, os.getpid, os.getpid(), json.loads)):
-        self._path, self._read, self._os = plan["released"], plan["released_before"], _os
+    def __init__(self, plan, events, name):
+        self._file, self._read = Held(plan["released"], os.O_RDONLY), plan["released_before"]
         self._events, self._name = events, name
         self._known = {}  # by name: the tests that can be added
         self._began, self._shared = clock(), (plan.get("share") or {}).get("parts", 1) > 1
@@ -75,7 +94,7 @@ class Claims:
 
     def decides(self):
         """Whether this is the process that was started, and not a child that runs one test."""
-        return self._os[5]() == self._os[6]
+        return _own.getpid() == _pid
 
     def next(self, tests, at, kind="ahead"):
         """Changes tests, from the one at `at` on, as it was asked for, and says which is there then, in an event of that
@@ -91,38 +110,37 @@ class Claims:
         began, end = clock(), clock() + self.patience
         while clock() < end:
             try:
-                if os.stat(self._path).st_size > self._read:
+                if _own.fstat(self._file.fd()).st_size > self._read:
                     break
             except OSError:
                 break
-            _clock[1](0.005)
+            _own.sleep(0.005)
         left = end - clock()
         self.patience = left if left > 0.01 and clock() > began else 0
 
     def _look(self, tests, at, kind):
-        opened, lock, alone, read, closed, _, _, loads = self._os
         if not self.decides():
             return False
         try:
-            fd = opened(self._path, os.O_RDONLY)
+            fd = self._file.fd()
         except OSError:
             self._events.write(kind, ahead=[])
             return False
         changed = False
         try:
-            lock(fd, alone)
+            _own.flock(fd, LOCK_EX)
             while True:
-                data = read(fd, 1 << 20, self._read)
+                data = _own.pread(fd, 1 << 20, self._read)
                 data = data[:data.rfind(b"\n") + 1]
                 if not data:
                     break  # or a part of a line, for want of room on the disk
                 self._read += len(data)
-                self._change(tests, at, [loads(line) for line in data.splitlines()])
+                self._change(tests, at, [_own.loads(line.decode()) for line in data.splitlines()])
                 changed = True
             come = tests[at:at + self.together(tests, at)] if at < len(tests) else []
             self._events.write(kind, ahead=[self._name(test) for test in come] or [""][:self.patience > 0])
         finally:
-            closed(fd)
+            _own.flock(fd, LOCK_UN)
         return changed
 
     def _change(self, tests, at, lines):
@@ -163,11 +181,10 @@ def clip(text, most=TEXT_MAX):
 def until_read(stream, most=0.1, _now=time.monotonic, _pause=time.sleep):
     """Waits a moment until the node has read what was printed: the event that follows says where in the log
     a failure is by how much is there."""
-    import fcntl
     import termios
     end = _now() + most
     try:
-        while any(fcntl.ioctl(stream.fileno(), termios.FIONREAD, bytes(4))) and _now() < end:
+        while any(ioctl(stream.fileno(), termios.FIONREAD, bytes(4))) and _now() < end:
             _pause(0.0005)
     except Exception:  # it is no pipe
         pass

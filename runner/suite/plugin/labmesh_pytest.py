@@ -22,11 +22,11 @@ WARNINGS_MAX, WARNING_MAX = 100, 300  # of one interpreter, and characters of ea
 
 
 class Plugin:
-    def __init__(self, pytest, helpers, plan):
+    def __init__(self, pytest, helpers, plan, events):
         self.pytest = pytest
         self.helpers = helpers
         self.plan = plan
-        self.events = helpers.Events(plan["events"])
+        self.events = events
         self.stack = open(plan["stack"], "a", encoding="utf-8")
         self.reports = []
         self.phases, self.mark = {}, 0  # seconds of the test at hand, by phase, and when the last of them ended
@@ -582,7 +582,7 @@ def main():
     args += plan.get("args", [])
     code = 0
     if paths:
-        plugin = Plugin(pytest, helpers, plan)
+        plugin = Plugin(pytest, helpers, plan, events)
         sys.argv[:] = ["pytest"] + args + paths
         code = int(pytest.main(args + paths, plugins=[plugin, hooks(pytest, plugin, needs)]))
         if code == NO_TESTS and plugin.share and plugin.over is None:
