@@ -20,6 +20,7 @@ type chunk struct {
 	rest     float64           // of it together
 	guessed  time.Time         // when that was last made again
 	seen     int               // records
+	strange  int               // of them, of cases that nobody had collected
 	handed   time.Time
 	started  time.Time // zero before
 	progress time.Time // when the last case ended
@@ -204,8 +205,11 @@ func (u *underway) busy(w *worker) bool {
 	return begun >= w.slots
 }
 
+// ahead is how many cases a chunk is still to run. Of those without a record it may have run some by other names.
+func (c *chunk) ahead() int { return len(c.left) - c.strange }
+
 // mayWait reports whether a chunk waits for more cases, or is about to. It waits before the tear-down of its last one.
-func (c *chunk) mayWait() bool { return c.lingers && !c.started.IsZero() && len(c.left) <= 1 }
+func (c *chunk) mayWait() bool { return c.lingers && !c.started.IsZero() && c.ahead() <= 1 }
 
 // dismiss lets a chunk end that waits for more, or will when it has run all it has.
 func (c *chunk) dismiss() Order {
@@ -216,7 +220,7 @@ func (c *chunk) dismiss() Order {
 // dismiss lets chunks end that are about to have run all they had, where there is nothing more: no other is to leave them anything.
 func (u *underway) dismiss(now time.Time) (orders []Order) {
 	for _, c := range u.chunks {
-		if !c.asked.IsZero() || len(c.left) >= spareLeast && c.wall(now) > 2*divideWorth {
+		if !c.asked.IsZero() || c.ahead() >= spareLeast && c.wall(now) > 2*divideWorth {
 			return nil // what comes back is for them
 		}
 	}

@@ -1,7 +1,9 @@
 package suite_test
 
 import (
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/suite"
@@ -39,5 +41,20 @@ func TestWhatTheFirstChunkCallsOtherwiseRunsOnce(t *testing.T) {
 		if n := q.Counts(); n.Total != c.total || n.Failed != 1 || next.Try != c.next || next.Cases[0].Params != c.listed[0] {
 			t.Errorf("%s: %+v, and next is %+v", name, n, next)
 		}
+	}
+}
+
+// TestAChunkThatRanAllByOtherNamesDoesNotWaitForMore, which would hold the suite up for seconds.
+func TestAChunkThatRanAllByOtherNamesDoesNotWaitForMore(t *testing.T) {
+	t.Parallel()
+	q := suite.New(casesOf("b1", "c1", "d"), suite.Options{Divisible: true})
+	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
+	c := q.Opened("w1", suite.Share{Parts: 1}, start)
+	q.Released(c.ID, []string{"f.py::d"}, nil, start)
+	q.Recorded(c.ID, suite.Source{Task: "t"}, 0, []labmesh.TestCase{record("b2", labmesh.TestPassed), record("c2", labmesh.TestPassed)}, start)
+	q.Extended(c.ID, q.Next(start)[0].Cases, nil)
+	orders := q.Next(start.Add(time.Second))
+	if !slices.ContainsFunc(orders, func(o suite.Order) bool { return slices.Contains(o.Cases, labmesh.NothingMore) }) {
+		t.Errorf("%+v", orders)
 	}
 }

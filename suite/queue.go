@@ -205,6 +205,9 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 		return // it failed elsewhere before there was word that the suite has stopped
 	}
 	predicted, mine := c.left[it]
+	if it.strange && c.blind {
+		c.strange++
+	}
 	if mine || q.opts.Start == 0 { // else it is part of a case that is recorded too
 		c.ran += max(tc.Seconds, 0)
 	}
