@@ -171,3 +171,43 @@ func TestFixturesMayTakeWhatTheRunnerUses(t *testing.T) {
 		t.Errorf("%s%+v", c.verdicts(), c.outcome)
 	}
 }
+
+const madeTests = `
+import copy, unittest
+def make(problem):
+    class T(unittest.TestCase):
+        @classmethod
+        def setUpClass(cls):
+            if problem: raise problem
+        def test(self): pass
+    T.__qualname__ = "T (made)"
+    return T
+A, B, C, D = make(unittest.SkipTest("no device")), make(None), make(OSError("down")), make(None)
+class Scenarios(unittest.TestCase):
+    value = None
+    def run(self, result=None):
+        if self.value is not None: return super().run(result)
+        for value in 1, 2, 3:
+            one = copy.copy(self)
+            one.value, one.id = value, lambda: "%s(%d)" % (self.id(), value)
+            one.run(result)
+    def test_all(self): pass
+    def test_some(self): self.assertNotEqual(self.value, 2)
+`
+
+// TestWhatUnittestMakesHasItsOwnVerdict: classes of one name are set up each for itself, and the copies that a test runs count for it.
+func TestWhatUnittestMakesHasItsOwnVerdict(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	c := runChunk(t, map[string]string{"test_a.py": madeTests}, suite.Config{Framework: suite.Unittest, Share: &suite.Share{Parts: 1}, Paths: []string{"."}})
+	const want = `T (made)::test skipped
+T (made)::test[2] passed
+T (made)::test[3] error
+T (made)::test[4] passed
+Scenarios::test_all passed
+Scenarios::test_some failed
+`
+	if got := strings.ReplaceAll(c.verdicts(), "test_a.py::", ""); got != want {
+		t.Errorf("%s, want\n%s", got, want)
+	}
+}

@@ -137,6 +137,8 @@ class Result(unittest.TextTestResult):
         self.tests = []  # with their names
         self.ended = {}  # name: [verdict, texts, seconds], from when it begins
         self.ran = False  # whether the open test did: one may have a run of its own that does nothing
+        self.host = None  # the open test, until it has stopped: tests that nobody collected are its parts, as copies for its scenarios are
+        self.unready = None  # what the class or module of the tests at hand has said in place of being set up
 
     # A test is over when the next begins: what its class tears down belongs to its last test.
 
@@ -159,6 +161,7 @@ class Result(unittest.TextTestResult):
 
     def expect(self, name):
         """What happens from here on is for that test."""
+        self.host = None
         self.events.write("start", id=name)
         helpers.watch(self.stack, self.plan.get("timeout"))
 
@@ -172,10 +175,20 @@ class Result(unittest.TextTestResult):
         self.open, self.ran, self.own = name, False, ""
         self.before = self.wrong() - said
         self.expect(name)
+        self.host = test if id(test) in self.names else None
         self.began = helpers.clock()
+        if self.unready and self.unready[0](test):
+            self.ended[name][:2] = self.unready[1], [self.unready[2]]
+        else:
+            self.unready = None
+
+    def whose(self, test: unittest.TestCase) -> unittest.TestCase:
+        """The test that has the verdict for one."""
+        part = self.host is not None and isinstance(test, unittest.TestCase) and id(test) not in self.names
+        return self.host if part else test
 
     def startTest(self, test):
-        self.begin(test)
+        self.begin(self.whose(test))
         self.ran = True
         super().startTest(test)
 
@@ -184,6 +197,8 @@ class Result(unittest.TextTestResult):
         super().addSuccess(test)
 
     def stopTest(self, test):
+        if test is self.host:
+            self.host = None
         if self.open:
             entry = self.ended[self.open]
             entry[2] = helpers.clock() - self.began
@@ -192,6 +207,7 @@ class Result(unittest.TextTestResult):
         super().stopTest(test)
 
     def say(self, test, verdict, text, shown=True):
+        test = self.whose(test)
         name = self.names.get(id(test))
         if name is None:
             self.outside(test, text)
@@ -216,18 +232,23 @@ class Result(unittest.TextTestResult):
                 entry[0] = "error"
             entry[1].insert(0 if entry[0] == "error" else len(entry[1]), "in teardown: " + what + self.own + "\n" + text)
             return
-        for test, name in self.within(what):
-            self.begin(test)
-            self.ended[name][:2] = ["error", [what + "\n" + text]]
-        self.settle()
+        self.not_set_up(what, "error", what + "\n" + text)
 
-    def within(self, what):
-        """The tests of the class or module that what, as in setUpClass (module.Class), is about, but for those that ended."""
-        scope = what[what.find("(") + 1:].rstrip(")")
-        for test, name in self.tests:
-            at = type(test).__module__
-            if scope in (at, "%s.%s" % (at, type(test).__qualname__)) and (name == self.open or name not in self.ended):
-                yield test, name
+    def not_set_up(self, what: str, verdict: str, text: str) -> None:
+        """Gives a verdict to the tests that come next, as far as they are of the class or module that what is about, as in
+        setUpClass (module.Class). A function may make many classes of one name."""
+        scope = what.partition(" (")[2][:-1]
+        come = [(test, name) for test, name in self.tests if name not in self.ended or (name == self.open and not self.ran)]
+        first = next((type(test) for test, _ in come if scope in (type(test).__module__, unittest.util.strclass(type(test)))), None)
+
+        def within(test: unittest.TestCase) -> bool:
+            return type(test) is first or type(test).__module__ == scope
+
+        self.unready = within, verdict, text  # also for those that are taken on later
+        for test, name in itertools.takewhile(lambda one: within(one[0]), itertools.dropwhile(lambda one: not within(one[0]), come)):
+            self.begin(test)
+            self.ended[name][:2] = verdict, [text]
+        self.settle()
 
     def addError(self, test, err):
         super().addError(test, err)
@@ -244,12 +265,9 @@ class Result(unittest.TextTestResult):
             entry[0] = max(entry[0], "skipped", key=RANKS.index)
             entry[1].append("%s: %s" % (test._subDescription(), reason))
             return
-        if self.names.get(id(test)) is None:  # a class or a module
-            if test.id().startswith("tearDown"):
-                return  # its tests have run
-            for t, _ in self.within(test.id()):
-                self.say(t, "skipped", str(reason), False)
-            self.settle()
+        if id(self.whose(test)) not in self.names:  # a class or a module
+            if not test.id().startswith("tearDown"):  # else its tests have run
+                self.not_set_up(test.id(), "skipped", str(reason))
             return
         self.say(test, "skipped", str(reason), False)
 
