@@ -2,7 +2,6 @@ package suite
 
 import (
 	"maps"
-	"math"
 	"regexp"
 	"slices"
 
@@ -131,7 +130,7 @@ func (p *plan) strays(w *worker) []*item {
 		f.goal += it.guess
 	}
 	mine := f.items
-	f.items, f.goal = nil, max(f.goal/float64(max(w.slots, 1)), math.SmallestNonzeroFloat64)
+	f.items, f.goal = nil, max(f.goal/float64(max(w.slots, 1)), w.start.Seconds*w.Speed()) // less is not worth a start
 	for _, it := range mine {
 		f.take(it)
 	}

@@ -58,3 +58,15 @@ func TestAChunkThatRanAllByOtherNamesDoesNotWaitForMore(t *testing.T) {
 		t.Errorf("%+v", orders)
 	}
 }
+
+// TestQuickCasesThatOthersDoNotFindGoInOneChunk: halving them for the slots again and again cost a start for each.
+func TestQuickCasesThatOthersDoNotFindGoInOneChunk(t *testing.T) {
+	t.Parallel()
+	q := suite.New(at("home", casesOf("t[1]", "t[2]", "t[3]", "t[4]")), suite.Options{Overhead: 1})
+	q.SetWorkers([]suite.Worker{{ID: "home", Slots: 2, Speed: 1}})
+	c := q.Opened("home", suite.Share{Parts: 1}, start)
+	q.Ended(c.ID, suite.Source{Task: "t"}, suite.End{Started: true, Cause: labmesh.CauseExit, Absent: []string{"f.py::t[1]", "f.py::t[2]", "f.py::t[3]", "f.py::t[4]"}}, start)
+	if orders := q.Next(start); len(orders) != 1 || len(orders[0].Start.Cases) != 4 {
+		t.Errorf("%+v", orders)
+	}
+}
