@@ -436,6 +436,7 @@ func TestPythonSuitesEndAsTheyDoAlone(t *testing.T) {
 		"all that capfd has":               {suite.Pytest, map[string]string{"test_a.py": "def test_a(capfd):\n    print('x' * 1500000, 'secret', 'x' * 1500000)\n    assert 'secret' in capfd.readouterr().out\n"}, ""},
 		"the loader of unittest":           {suite.Unittest, map[string]string{"test_a.py": "import unittest\nunittest.defaultTestLoader.testMethodPrefix = 'check'\nclass A(unittest.TestCase):\n    def check_a(self): self.fail()\n"}, ""},
 		"the start of a run":               {suite.Unittest, map[string]string{"test_a.py": "import unittest\nup = []\nunittest.TestResult.startTestRun = lambda self: up.append(1)\nclass A(unittest.TestCase):\n    def test_a(self): assert up\n"}, ""},
+		"the arguments of unittest":        {suite.Unittest, map[string]string{"test_a.py": "import sys, unittest\nclass A(unittest.TestCase):\n    def test_a(self): assert not any('plan' in arg for arg in sys.argv[1:])\n"}, ""},
 		"a run that tries again":           {suite.Unittest, map[string]string{"test_a.py": triesAgain}, ""},
 		"nothing but skips":                {suite.Pytest, map[string]string{"test_a.py": "import pytest\npytest.importorskip('no_such_library')\n"}, ""},
 		"what is not collected": {suite.Pytest, map[string]string{

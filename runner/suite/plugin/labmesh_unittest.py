@@ -425,6 +425,7 @@ def main():
     helpers.keep_compiled(plan)
     events = helpers.Events(plan["events"])
     opts = options(plan.get("args") or [])
+    sys.argv[:] = [os.path.basename(sys.executable) + " -m unittest", *plan.get("args", ())]  # as unittest leaves it
     share, every, tests, around = plan.get("share"), [], [], {}
     claims = helpers.Claims(plan, events, name_in)
     if plan.get("collect") or share:
