@@ -247,9 +247,9 @@ func (f *testFlags) plan(words, rest []string) (p testPlan, err error) {
 	return p, err
 }
 
-// findThere has the tasks of a suite find packages in these directories of it, unless the command line says where they do. It says so.
+// findThere has the tasks of a suite find packages in these directories of it. It says so.
 func findThere(task *labmesh.Spec, dirs []string) (said string) {
-	if _, told := task.Env["PYTHONPATH"]; told || len(dirs) == 0 {
+	if len(dirs) == 0 {
 		return ""
 	}
 	env := map[string]string{"PYTHONPATH": strings.Join(dirs, string(filepath.ListSeparator))}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/dustin/go-humanize/english"
 
@@ -29,16 +30,22 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	if p.part = cfg.Shards.Part > 0; cfg.Shards == (suite.Shards{}) {
 		r.listed = cfg.Quarantine
 	}
-	sources := make(chan []string, 1)
-	go func() { sources <- p.Sources(ctx) }() // it starts an interpreter
-	labels := make(chan map[string]string, 1)
-	go func() { labels <- withRepository(gitLabels(p.Root), p.Root) }()
+	var found, built []string
+	var commit map[string]string
+	var asking sync.WaitGroup
+	if _, told := cfg.Task.Env["PYTHONPATH"]; !told {
+		asking.Go(func() { found, built = p.Sources(ctx) }) // it starts an interpreter
+	}
+	asking.Go(func() { commit = withRepository(gitLabels(p.Root), p.Root) })
 	id, stats, err := f.ship.send(ctx, a, c, p.Root, client.BundleOptions{Paths: p.Ship, Rules: p.Asked})
-	found, commit := <-sources, <-labels
+	asking.Wait()
 	if err != nil {
 		return fmt.Errorf("take %s to the mesh: %w", p.Root, err)
 	}
 	a.note("labmesh: suite %s: %s, %s of %s, %s sent%s", cfg.ID, cfg.Framework, english.Plural(stats.Files, "file", "files"), p.Root, bytesText(stats.SentBytes), findThere(&cfg.Task, found))
+	for _, name := range built {
+		a.note("labmesh: %s is installed here with compiled modules, so each worker tests what it has installed; --env PYTHONPATH=DIR takes the sources", printable(name))
+	}
 	r.noteDifferences()
 	cfg.Mesh, cfg.Task.Bundle, cfg.Task.Labels = c, id, withCommit(cfg.Task.Labels, commit)
 	if !f.collectOnly {

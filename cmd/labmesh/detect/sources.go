@@ -2,6 +2,7 @@ package detect
 
 import (
 	"context"
+	"io/fs"
 	"os"
 	osexec "os/exec"
 	"path"
@@ -45,10 +46,11 @@ for f in sys.meta_path:
 `
 
 // Sources are directories below the root of a suite, as seen from there, in which Python finds packages here, or would once the
-// project were installed. Workers have it installed nowhere.
-func (p *Suite) Sources(ctx context.Context) (dirs []string) {
+// project were installed. Workers have it installed nowhere. Built are packages of such directories that do not count: here they are
+// installed with compiled modules, which their sources lack.
+func (p *Suite) Sources(ctx context.Context) (dirs, built []string) {
 	if p.Framework != suiterun.Pytest && p.Framework != suiterun.Unittest {
-		return nil
+		return nil, nil
 	}
 	add := func(dir string) {
 		if rel, err := filepath.Rel(p.Root, dir); err == nil && rel != "." && filepath.IsLocal(rel) && !strings.ContainsRune(rel, filepath.ListSeparator) && isDir(dir) {
@@ -57,33 +59,67 @@ func (p *Suite) Sources(ctx context.Context) (dirs []string) {
 			}
 		}
 	}
-	for _, dir := range pythonFinds(ctx) {
+	own, installed := pythonFinds(ctx)
+	for _, dir := range own {
 		add(dir)
 	}
 	for _, t := range p.Paths {
 		at, _, _ := strings.Cut(t, "::")
 		for _, dir := range sourcesOf(p.Root, at) {
-			add(dir)
+			if name := builtElsewhere(dir, installed); name == "" || slices.Contains(own, dir) {
+				add(dir)
+			} else if !slices.Contains(built, name) {
+				built = append(built, name)
+			}
 		}
 	}
-	return dirs
+	return dirs, built
 }
 
-// pythonFinds are the directories in which the interpreter here finds packages, without those that installers fill.
-func pythonFinds(ctx context.Context) (dirs []string) {
+// builtElsewhere is a package of dir that has compiled modules where it is installed, and none in dir; "" where there is none.
+func builtElsewhere(dir string, installed []string) string {
+	entries, _ := os.ReadDir(dir) // it need not be there
+	for _, e := range entries {
+		source := filepath.Join(dir, e.Name())
+		if _, err := os.Stat(filepath.Join(source, "__init__.py")); err != nil {
+			continue
+		}
+		if slices.ContainsFunc(installed, func(site string) bool { return hasCompiled(filepath.Join(site, e.Name())) }) && !hasCompiled(source) {
+			return e.Name()
+		}
+	}
+	return ""
+}
+
+// hasCompiled reports whether there is an extension module in or below dir.
+func hasCompiled(dir string) (found bool) {
+	_ = filepath.WalkDir(dir, func(name string, _ fs.DirEntry, _ error) error { // what cannot be read has none
+		if found = filepath.Ext(name) == ".so"; found {
+			return fs.SkipAll
+		}
+		return nil
+	})
+	return found
+}
+
+// pythonFinds are the directories in which the interpreter here finds packages: those that installers fill, and others.
+func pythonFinds(ctx context.Context) (own, installed []string) {
 	ctx, cancel := context.WithTimeout(ctx, pythonPatience)
 	defer cancel()
 	out, err := osexec.CommandContext(ctx, "python3", "-c", editable).Output()
 	if err != nil {
-		return nil // there is none here, or it does not start: the project's own files say what they say
+		return nil, nil // there is none here, or it does not start: the project's own files say what they say
 	}
 	for dir := range strings.Lines(string(out)) {
 		dir = strings.TrimSpace(dir)
-		if filepath.IsAbs(dir) && !strings.Contains(dir, "-packages") && !strings.Contains(dir, "/lib/python") && !strings.HasSuffix(dir, ".zip") {
-			dirs = append(dirs, dir)
+		switch {
+		case strings.Contains(dir, "-packages"):
+			installed = append(installed, dir)
+		case filepath.IsAbs(dir) && !strings.Contains(dir, "/lib/python") && !strings.HasSuffix(dir, ".zip"):
+			own = append(own, dir)
 		}
 	}
-	return dirs
+	return own, installed
 }
 
 // sourcesOf are the directories that hold the packages of the project around a path below root, as its files say.

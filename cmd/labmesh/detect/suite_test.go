@@ -170,6 +170,29 @@ func TestWhereAProjectHasItsPackages(t *testing.T) {
 	}
 }
 
+// TestSourcesDoNotHideWhatWasBuiltOfThem: tests of a compiled module would fail, or not be collected at all.
+func TestSourcesDoNotHideWhatWasBuiltOfThem(t *testing.T) {
+	site := filepath.Join(tree(t, map[string]string{"site-packages/fast/sub/_c.abi3.so": "", "site-packages/pure/__init__.py": ""}), "site-packages")
+	t.Setenv("PYTHONPATH", site)
+	for name, c := range map[string]struct {
+		files       []string
+		dirs, built string
+	}{
+		"built and installed": {[]string{"src/fast/__init__.py"}, "", "fast"},
+		"built in place":      {[]string{"src/fast/__init__.py", "src/fast/_c.so"}, "src", ""},
+		"nothing to build":    {[]string{"src/pure/__init__.py"}, "src", ""},
+	} {
+		files := map[string]string{"pyproject.toml": "[project]\n"}
+		for _, f := range c.files {
+			files[f] = ""
+		}
+		p := Suite{Root: tree(t, files), Framework: "pytest", Paths: []string{"."}}
+		if dirs, built := p.Sources(t.Context()); strings.Join(dirs, " ") != c.dirs || strings.Join(built, " ") != c.built {
+			t.Errorf("%s: sources %q, built %q", name, dirs, built)
+		}
+	}
+}
+
 func TestLinkedDirectoriesHoldTests(t *testing.T) {
 	t.Parallel()
 	root := tree(t, map[string]string{"shared/test_s.py": pytestFile, "shared/deep/test_d.py": pytestFile, "tests/readme": "", "loop/readme": ""})
