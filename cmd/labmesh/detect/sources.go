@@ -63,12 +63,17 @@ func (p *Suite) Sources(ctx context.Context) (dirs, built []string) {
 	for _, dir := range own {
 		add(dir)
 	}
+	seen := own
 	for _, t := range p.Paths {
 		at, _, _ := strings.Cut(t, "::")
 		for _, dir := range sourcesOf(p.Root, at) {
-			if name := builtElsewhere(dir, installed); name == "" || slices.Contains(own, dir) {
+			if slices.Contains(seen, dir) {
+				continue
+			}
+			seen = append(seen, dir)
+			if name := builtElsewhere(dir, installed); name == "" {
 				add(dir)
-			} else if !slices.Contains(built, name) {
+			} else {
 				built = append(built, name)
 			}
 		}
