@@ -79,6 +79,15 @@ func TestWhatWasTornDownIsOfItsClass(t *testing.T) {
 	}
 }
 
+// TestATestsOwnErrorComesBeforeThatOfItsClass: else it would pass where another interpreter has told of the class.
+func TestATestsOwnErrorComesBeforeThatOfItsClass(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const text = "import unittest\nclass A(unittest.TestCase):\n    @classmethod\n    def tearDownClass(cls): raise OSError('gone')\n    def test_it(self): raise KeyError\n"
+	c := runChunk(t, map[string]string{"test_a.py": text}, suite.Config{Framework: suite.Unittest, Cases: ids("test_a.py::A::test_it")})
+	c.want(t, "test_a.py::A::test_it", labmesh.TestError, "KeyError\n\nin teardown: tearDownClass")
+}
+
 // TestModulesMayGoElsewhere: the others are found where they were.
 func TestModulesMayGoElsewhere(t *testing.T) {
 	t.Parallel()

@@ -12,7 +12,8 @@ import (
 // tornDown reports whether a tear-down failed that may be of what was set up for other tests: a retry of this one alone
 // would prove nothing.
 func tornDown(r Run) bool {
-	return r.Verdict == labmesh.TestError && strings.HasPrefix(r.Message, "in teardown") || strings.Contains(r.Message, "\nin teardown: fixture ")
+	return r.Verdict == labmesh.TestError && strings.HasPrefix(r.Message, "in teardown") ||
+		strings.Contains(r.Message, "\nin teardown: fixture ") || strings.Contains(r.Message, "\nin teardown: tearDown")
 }
 
 // sharesWithCounted reports whether a test that is not in quarantine may share with a case what could not be torn down.

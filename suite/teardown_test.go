@@ -48,15 +48,17 @@ func TestQuarantineHidesNoErrorOfWhatOthersShare(t *testing.T) {
 // TestAFailureBeforeASharedTearDownErrorIsNotRetried: alone the test could pass, and the error would be gone.
 func TestAFailureBeforeASharedTearDownErrorIsNotRetried(t *testing.T) {
 	t.Parallel()
-	q := suite.New(casesOf("a"), suite.Options{Retries: 1})
-	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
-	c, src := hand(t, q, start), suite.Source{Task: "t1", Attempt: 1, Worker: "w1"}
-	bad := record("a", labmesh.TestFailed)
-	bad.Message = "E   assert 0\nin teardown: fixture db of the session\nE   OSError: gone"
-	q.Recorded(c.ID, src, 0, []labmesh.TestCase{bad}, start)
-	q.Ended(c.ID, src, suite.End{Started: true, Cause: labmesh.CauseExit}, start)
-	if !q.Done() || q.Counts().Bad != 1 {
-		t.Errorf("done: %v, %+v", q.Done(), q.Counts())
+	for _, what := range []string{"fixture db of the session", "tearDownClass (f.A)"} {
+		q := suite.New(casesOf("a"), suite.Options{Retries: 1})
+		q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
+		c, src := hand(t, q, start), suite.Source{Task: "t1", Attempt: 1, Worker: "w1"}
+		bad := record("a", labmesh.TestFailed)
+		bad.Message = "E   assert 0\nin teardown: " + what + "\nE   OSError: gone"
+		q.Recorded(c.ID, src, 0, []labmesh.TestCase{bad}, start)
+		q.Ended(c.ID, src, suite.End{Started: true, Cause: labmesh.CauseExit}, start)
+		if !q.Done() || q.Counts().Bad != 1 {
+			t.Errorf("%s: done: %v, %+v", what, q.Done(), q.Counts())
+		}
 	}
 }
 

@@ -131,7 +131,6 @@ class Result(unittest.TextTestResult):
         self.fail_fast = opts.failfast or plan.get("fail_fast")
         self.quarantine = set(plan.get("quarantine", ()))
         self.open = None  # the newest test, whose class may still have something to tear down
-        self.own = ""  # a line on how it ended before that, unless it passed
         self.before = 0  # what had gone wrong when it began
         self.began = 0
         self.tests = []  # with their names
@@ -172,7 +171,7 @@ class Result(unittest.TextTestResult):
             return
         self.settle()
         self.ended[name] = ["passed", [], 0.0]
-        self.open, self.ran, self.own = name, False, ""
+        self.open, self.ran = name, False
         self.before = self.wrong() - said
         self.expect(name)
         self.host = test if id(test) in self.names else None
@@ -226,11 +225,12 @@ class Result(unittest.TextTestResult):
         what = holder.id()  # setUpClass (module.Class)
         if what.startswith("tearDown") and self.open:
             entry = self.ended[self.open]
-            if entry[0] in ("skipped", "xfailed"):
-                self.own = "\nthis test: " + entry[0]  # suite/teardown.go reads it
-            if entry[0] != "failed":
+            if entry[0] in ("failed", "error"):  # suite/teardown.go reads these: what comes first is what the verdict is for
+                entry[1].append("in teardown: %s\n%s" % (what, text))
+            else:
+                own = "" if entry[0] == "passed" else "\nthis test: " + entry[0]
                 entry[0] = "error"
-            entry[1].insert(0 if entry[0] == "error" else len(entry[1]), "in teardown: " + what + self.own + "\n" + text)
+                entry[1].insert(0, "in teardown: %s%s\n%s" % (what, own, text))
             return
         self.not_set_up(what, "error", what + "\n" + text)
 
