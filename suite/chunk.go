@@ -13,6 +13,7 @@ import (
 // chunk is a chunk that is out.
 type chunk struct {
 	Chunk
+	opening
 	worker   *worker
 	items    []*item
 	left     map[*item]float64 // those without a record, with what was estimated
@@ -20,7 +21,6 @@ type chunk struct {
 	rest     float64           // of it together
 	guessed  time.Time         // when that was last made again
 	seen     int               // records
-	strange  int               // of them, of cases that nobody had collected
 	handed   time.Time
 	started  time.Time // zero before
 	progress time.Time // when the last case ended
@@ -28,11 +28,16 @@ type chunk struct {
 	recalled bool
 	asked    time.Time // when it was asked for cases, while that is open
 	keeps    time.Time // it is not asked before
-	blind    bool      // it began before its cases were known
-	share    Share     // with it
 	lingers  bool      // it waits for more when it has run all it had, until it hears that there is none
 	grows    bool      // it knows all cases, and can run more than it has
 	adding   []*item   // cases that it was asked to run, until it answers
+}
+
+// opening is what a chunk has that began before its cases were known.
+type opening struct {
+	blind   bool  // it did
+	share   Share // with this
+	strange int   // its records of cases that nobody had collected
 }
 
 // newChunk makes a chunk of items. They are in the order in which they were collected: what one leaves behind may matter to another.
