@@ -130,13 +130,19 @@ func TestGoPathsLoseNoTest(t *testing.T) {
 	needProgram(t, "go")
 	b := newBed(t)
 	const text = "package p\n\nimport \"testing\"\n\nfunc TestA(t *testing.T) {}\nfunc TestB(t *testing.T) {}\n"
-	tree := map[string]string{"go.mod": goTree["go.mod"], "a/x_test.go": text, "a/b/x_test.go": text, "_old/x_test.go": text, "_own/go.mod": "module own\n", "_own/c/x_test.go": text}
+	tree := map[string]string{"go.mod": goTree["go.mod"], "a/x_test.go": text, "a/b/x_test.go": text, "_old/x_test.go": text, "_own/go.mod": "module own\n", "_own/c/x_test.go": text,
+		"never/x_test.go": "//go:build never\n\n" + text}
+	const none = "there is no package in ./never: it has no Go files, or build constraints exclude them all (-- -tags names tags)"
 	for paths, want := range map[string]string{
 		"./a/b::TestA ./a/...": "./a/b::TestA ./a/b::TestB ./a::TestA ./a::TestB",
 		"./a::TestB ./a::":     "./a::TestA ./a::TestB",
 		"./a::TestB ./a/b/...": "./a::TestB ./a/b::TestA ./a/b::TestB",
 		"./_own/...":           "./_own/c::TestA ./_own/c::TestB",
 		"./_old/...":           "./_old::TestA ./_old::TestB",
+		". ./a ./a/b":          "./a::TestA ./a::TestB ./a/b::TestA ./a/b::TestB",
+		"./_own ./_own/c":      "./_own/c::TestA ./_own/c::TestB",
+		"./a/b ./never/...":    "./a/b::TestA ./a/b::TestB",
+		"./a/b ./never":        "./never" + none + " ./a/b::TestA ./a/b::TestB",
 	} {
 		var got []string
 		for _, l := range b.run(t, b.attempt(t, tree, suite.Config{Framework: suite.Go, Collect: true, Paths: ids(paths)})).collected {

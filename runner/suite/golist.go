@@ -32,6 +32,7 @@ const listMax = 10 * time.Minute
 type goAsked struct {
 	home     string
 	patterns []string            // of packages, from there
+	named    []string            // those that stand for a directory which was given without /...: each must have a package
 	only     map[string][]string // by package: the tests of it that were asked for; "" for all
 }
 
@@ -64,6 +65,9 @@ func (c *goChunk) collectGo(ctx context.Context) (labmesh.Outcome, error) {
 		}
 		m := modules[i]
 		m.patterns = append(m.patterns, rel)
+		if !strings.HasSuffix(p, "...") && strings.HasSuffix(rel, "/...") {
+			m.named = append(m.named, "./"+path.Clean(rel)) // as Go says it
+		}
 		if dir := goDir(path.Clean(pattern)); !slices.Contains(m.only[dir], name) {
 			m.only[dir] = append(m.only[dir], name)
 		}
@@ -106,6 +110,8 @@ func (c *goChunk) listGo(ctx context.Context, n int, m *goAsked) (list []collect
 	}
 	if why != "" {
 		list = append(list, collected{Error: c.message(why)})
+	} else {
+		list = m.empty(packages)
 	}
 	for _, p := range packages {
 		names, err := GoTests(filepath.Join(c.a.Work(), filepath.FromSlash(p.at)), slices.Concat(p.TestGoFiles, p.XTestGoFiles))
@@ -136,6 +142,18 @@ func (c *goChunk) listGo(ctx context.Context, n int, m *goAsked) (list []collect
 		}
 	}
 	return list, rest, o, nil
+}
+
+// empty has an error for each directory that was named and has no package, in it or below: for these `go test` fails.
+func (m *goAsked) empty(packages []goPackage) (list []collected) {
+	for _, pattern := range unique(m.named) {
+		if !slices.ContainsFunc(packages, func(p goPackage) bool { return slices.Contains(p.Match, pattern) }) {
+			dir := goDir(path.Join(m.home, strings.TrimSuffix(pattern, "/...")))
+			why := "there is no package in " + dir + ": it has no Go files, or build constraints exclude them all (-- -tags names tags)"
+			list = append(list, collected{ID: dir, File: clipName(dir), Error: why})
+		}
+	}
+	return list
 }
 
 // goPackages asks Go which packages there are in the n-th module; why is what kept it from saying so.

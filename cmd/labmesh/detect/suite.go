@@ -137,8 +137,10 @@ func (p *Suite) address(targets []target, keyword string) error {
 			p.Counted += pythonTests(t)
 		case t.imported && !t.all && t.node == "":
 			p.Paths = append(p.Paths, GoPattern(rel)+"::")
-		case t.dir && t.node == "":
+		case t.dir && t.node == "" && t.all:
 			p.Paths = append(p.Paths, GoPattern(rel)+"/...")
+		case t.dir && t.node == "":
+			p.Paths = append(p.Paths, GoPattern(rel))
 		default:
 			names, err := goTests(t)
 			if err != nil {
