@@ -205,6 +205,24 @@ func TestWhatNobodyAskedForDoesNoHarm(t *testing.T) {
 	}
 }
 
+// TestWithoutANetworkNobodyWaitsForAnEnvironment: here it would take an hour to make one.
+func TestWithoutANetworkNobodyWaitsForAnEnvironment(t *testing.T) {
+	t.Parallel()
+	const slow = `#!/bin/sh
+case "$2" in
+venv) exec sleep 3600 ;;
+pip) echo "Temporary failure in name resolution"; exit 1 ;;
+esac
+exec ` + python + ` "$@"
+`
+	m := newMachine(t, "", "python3", slow)
+	a := m.attempt(runs("python3", nil), "requirements.txt", "nope\n")
+	in, err := m.all.Install(t.Context(), a, func() {})
+	if in != nil || err != nil || !strings.Contains(said(a), "cannot reach where packages come from") {
+		t.Errorf("%+v, %v, said %q", in, err, said(a))
+	}
+}
+
 func TestTasksFindWhatNoFileNamesAsBefore(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, "", "uv", uv)

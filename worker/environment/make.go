@@ -1,6 +1,7 @@
 package environment
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -107,19 +108,19 @@ func (m *maker) withConda(ctx context.Context) error {
 
 // withPython makes a virtual environment, by uv where that is installed.
 func (m *maker) withPython(ctx context.Context) error {
+	args, err := m.requirements()
+	if err != nil {
+		return err
+	}
 	at, uv := filepath.Join(m.dir, pythonName), m.e.tools.find("uv")
-	pip := []string{m.python3(), "-m", "pip", "install", "--no-compile"}
+	pip := []string{uv, "pip", "install", "--python", m.python3()}
 	if uv != "" {
-		pip = []string{uv, "pip", "install", "--python", m.python3()}
-		if err := m.run(ctx, m.dir, nil, append([]string{uv, "venv", "--python", m.python.Path, at}, m.beside()...)...); err != nil {
-			return err
-		}
-	} else if err := m.run(ctx, m.dir, nil, append([]string{m.python.Path, "-m", "venv", at}, m.beside()...)...); err != nil {
-		// Debian has what puts pip there in a package of its own.
-		if bare := m.bare(ctx); bare != nil || m.run(ctx, m.dir, nil, m.python.Path, "-m", "pip", "--version") != nil {
-			return err
-		}
-		pip = []string{m.python.Path, "-m", "pip", "--python", m.python3(), "install", "--no-compile"}
+		err = m.run(ctx, m.dir, nil, append([]string{uv, "venv", "--python", m.python.Path, at}, m.beside()...)...)
+	} else {
+		pip, err = m.venvIfOnline(ctx, args)
+	}
+	if err != nil {
+		return err
 	}
 	if err := m.besideVirtual(ctx); err != nil {
 		return err
@@ -130,10 +131,6 @@ func (m *maker) withPython(ctx context.Context) error {
 			return err
 		}
 	}
-	args, err := m.requirements()
-	if err != nil {
-		return err
-	}
 	if len(args) > 0 {
 		if err := m.run(ctx, m.at, nil, append(pip, args...)...); err != nil {
 			return err
@@ -143,6 +140,41 @@ func (m *maker) withPython(ctx context.Context) error {
 		return err
 	}
 	return m.compile(ctx)
+}
+
+// venvIfOnline is venv, which takes seconds. Where nobody asked for the environment, the machine's pip looks for the
+// packages meanwhile: without a network the task then goes on at once.
+func (m *maker) venvIfOnline(ctx context.Context, packages []string) (pip []string, err error) {
+	if !m.found || len(packages) == 0 {
+		return m.venv(ctx)
+	}
+	both, stop := context.WithCancel(ctx)
+	defer stop()
+	offline := make(chan error, 1)
+	go func() {
+		defer close(offline)
+		look := []string{m.python.Path, "-m", "pip", "install", "--dry-run", "--no-deps", "--prefix", filepath.Join(m.dir, pythonName)}
+		if f, ok := errors.AsType[*failure](m.run(both, m.at, nil, append(look, packages...)...)); ok && f.offline() {
+			offline <- f
+			stop()
+		}
+	}()
+	pip, err = m.venv(both)
+	stop()
+	return pip, cmp.Or(<-offline, err)
+}
+
+// venv makes a virtual environment without uv, and returns the command that installs into it.
+func (m *maker) venv(ctx context.Context) (pip []string, err error) {
+	err = m.run(ctx, m.dir, nil, append([]string{m.python.Path, "-m", "venv", filepath.Join(m.dir, pythonName)}, m.beside()...)...)
+	if err == nil {
+		return []string{m.python3(), "-m", "pip", "install", "--no-compile"}, nil
+	}
+	// Debian has what puts pip there in a package of its own.
+	if m.bare(ctx) != nil || m.run(ctx, m.dir, nil, m.python.Path, "-m", "pip", "--version") != nil {
+		return nil, err
+	}
+	return []string{m.python.Path, "-m", "pip", "--python", m.python3(), "install", "--no-compile"}, nil
 }
 
 // bare makes a virtual environment without pip, also where the packages of one are already.
