@@ -22,14 +22,29 @@ var shaping = map[suiterun.Framework][]string{
 	suiterun.Command:  {"NODE_OPTIONS", "GTEST_FILTER"},
 }
 
+// shapingAll are those that tests of any framework go by. With CI set, a snapshot that is missing is a failure, and not written.
+var shapingAll = []string{"CI", "TZ"}
+
+// everywhere matches the kinds of terminal that every system describes.
+var everywhere = regexp.MustCompile(`^(dumb|linux|vt100|vt220|(xterm|screen|tmux)(-256color)?)$`)
+
 // pathHere is a place on this machine, as a debugger's in NODE_OPTIONS.
 var pathHere = regexp.MustCompile(`(^|[\s=:,"'])/`)
 
 // asHere has the suite run as the environment here would have the framework run it, but for what --env says.
 func asHere(a *app, f *testFlags, p *testPlan) error {
-	for _, name := range shaping[p.Framework] {
+	given := func(name string) bool {
+		return slices.ContainsFunc(f.env, func(v string) bool { return v == name || strings.HasPrefix(v, name+"=") })
+	}
+	if term := a.getenv("TERM"); term != "" && !given("TERM") { // libraries print colours by it, and their tests expect them
+		if !everywhere.MatchString(term) {
+			term = "xterm-256color"
+		}
+		f.env = append(slices.Clone(f.env), "TERM="+term)
+	}
+	for _, name := range slices.Concat(shaping[p.Framework], shapingAll) {
 		value, set := a.lookup(name)
-		if !set || value == "" || slices.ContainsFunc(f.env, func(given string) bool { return given == name || strings.HasPrefix(given, name+"=") }) {
+		if !set || value == "" || given(name) {
 			continue
 		}
 		switch {

@@ -27,6 +27,11 @@ func TestTheEnvironmentHereShapesTheSuite(t *testing.T) {
 		"flags of go":                {suiterun.Go, "GOFLAGS=-race -tags=big", []string{"A=1"}, "--own", []string{"A=1", "GOFLAGS"}, "GOFLAGS=-race -tags=big is set here"},
 		"what Go builds":             {suiterun.Go, "CGO_ENABLED=0", nil, "--own", []string{"CGO_ENABLED"}, "CGO_ENABLED=0 is set here"},
 		"checks of Python":           {suiterun.Unittest, "PYTHONDEVMODE=1", nil, "--own", []string{"PYTHONDEVMODE"}, "PYTHONDEVMODE=1 is set here"},
+		"a build server":             {suiterun.Command, "CI=true", nil, "--own", []string{"CI"}, "CI=true is set here"},
+		"a zone":                     {suiterun.Go, "TZ=Asia/Tokyo", nil, "--own", []string{"TZ"}, "TZ=Asia/Tokyo is set here"},
+		"a terminal":                 {suiterun.Go, "TERM=xterm", nil, "--own", []string{"TERM=xterm"}, ""},
+		"a rare terminal":            {suiterun.Pytest, "TERM=xterm-kitty", nil, "--own", []string{"TERM=xterm-256color"}, ""},
+		"another terminal":           {suiterun.Pytest, "TERM=xterm", []string{"TERM=dumb"}, "--own", []string{"TERM=dumb"}, ""},
 		"a path of this machine":     {suiterun.Command, `NODE_OPTIONS=--require "/home/u/.vscode/loader.js"`, nil, "--own", nil, "--env NODE_OPTIONS=… says what they get"},
 		"one of the project":         {suiterun.Command, "NODE_OPTIONS=--import ./setup.mjs", nil, "--own", []string{"NODE_OPTIONS"}, "is set here, and counts"},
 	} {
