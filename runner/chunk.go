@@ -35,6 +35,9 @@ var _ suite.Machine = chunkMachine{}
 // Compiled is what chunks leave to one another.
 func (m chunkMachine) Compiled() *suite.Compiled { return &m.t.compiled }
 
+// Turns knows the programs of suites that run here.
+func (m chunkMachine) Turns() *suite.Turns { return &m.t.turns }
+
 // Python finds an interpreter.
 func (m chunkMachine) Python(ctx context.Context, pytest bool) (string, error) {
 	if !pytest {

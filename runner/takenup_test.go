@@ -54,6 +54,8 @@ func (r *replayed) Python(context.Context, bool) (string, error) { return r.py, 
 
 func (r *replayed) Compiled() *suite.Compiled { return new(suite.Compiled) }
 
+func (r *replayed) Turns() *suite.Turns { return new(suite.Turns) }
+
 func TestChunkIsTakenUpAgainFromItsFiles(t *testing.T) {
 	t.Parallel()
 	needPytest(t)

@@ -27,6 +27,7 @@ type Test struct {
 	root     string // where relative paths start, of tasks without a bundle
 	python   *pythons
 	compiled suite.Compiled
+	turns    suite.Turns
 }
 
 // Pytest finds the Python that has pytest, "" for none. That takes an import of it, for which the first chunk

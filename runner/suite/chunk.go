@@ -26,6 +26,8 @@ type Machine interface {
 	Python(ctx context.Context, pytest bool) (string, error)
 	// Compiled is what chunks leave to one another; always the same.
 	Compiled() *Compiled
+	// Turns knows the programs that run here; always the same.
+	Turns() *Turns
 }
 
 // Names of files. What interpreters read and write is in the attempt's directory
@@ -56,6 +58,7 @@ type chunk struct {
 	warnings   []string        // each once
 	starts     starts          // of Go packages
 	place      string          // the path by which Go knows the work directory
+	turn       *turn           // of the program at hand
 }
 
 // Run runs a chunk. An error says why it could not be run at all.
@@ -77,7 +80,7 @@ func newChunk(m Machine, a worker.Attempt, conf Config) (*chunk, error) {
 	if err := a.Share(ownDir); err != nil {
 		return nil, fmt.Errorf("make the chunk's directory: %w", err)
 	}
-	c := &chunk{m: m, a: a, conf: conf, label: string(conf.Framework), quarantine: map[string]bool{}, ended: map[string]bool{}, counts: map[labmesh.TestVerdict]int{}, released: map[string]bool{}}
+	c := &chunk{m: m, a: a, conf: conf, label: string(conf.Framework), quarantine: map[string]bool{}, ended: map[string]bool{}, counts: map[labmesh.TestVerdict]int{}, released: map[string]bool{}, turn: &turn{}}
 	for _, id := range conf.Quarantine {
 		c.quarantine[id] = true
 	}
@@ -131,6 +134,9 @@ type verdict struct {
 
 // record hands in a verdict. A case gets one only.
 func (c *chunk) record(v verdict) {
+	if c.clashes(v) {
+		return
+	}
 	if v.id != "" {
 		if c.ended[v.id] {
 			return
@@ -220,10 +226,15 @@ func (c *chunk) summary() string {
 	if all > 0 {
 		words = append(words, fmt.Sprintf("%d not found here", all))
 	}
-	for _, n := range c.counts {
-		all += n
+	return fmt.Sprintf("of %d tests: %s", all+c.verdicts(), strings.Join(words, ", "))
+}
+
+// verdicts counts those that were recorded.
+func (c *chunk) verdicts() (n int) {
+	for _, k := range c.counts {
+		n += k
 	}
-	return fmt.Sprintf("of %d tests: %s", all, strings.Join(words, ", "))
+	return n
 }
 
 // badCases counts the bad verdicts, also those in quarantine.

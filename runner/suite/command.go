@@ -64,12 +64,16 @@ func (c *chunk) command(ctx context.Context) (labmesh.Outcome, error) {
 
 // commandOn runs the command on some of the chunk's files, with a report of this name.
 func (c *chunk) commandOn(ctx context.Context, files []string, report string) (labmesh.Outcome, error) {
-	r := commandRun{chunk: c, names: map[[2]string]int{}, files: files, report: c.file(report), kept: report, bad: c.badCases()}
-	var err error
-	if r.from, err = c.begins(report); err != nil {
-		return labmesh.Outcome{}, err
+	for name := report; ; name = "again-" + name {
+		r := commandRun{chunk: c, names: map[[2]string]int{}, files: files, report: c.file(name), kept: report, bad: c.badCases()}
+		if !c.await(ctx, name, nil) {
+			return r.unfinished(ctx), nil
+		}
+		o, err := r.run(ctx)
+		if c.turn.end(); err != nil || !c.clashed() || ctx.Err() != nil {
+			return o, err
+		}
 	}
-	return r.run(ctx)
 }
 
 // begins is where the output of a run begins in the log. An earlier life of this worker may have begun it.
@@ -91,6 +95,10 @@ func eachAlone(command []string) bool {
 }
 
 func (c *commandRun) run(ctx context.Context) (labmesh.Outcome, error) {
+	var err error
+	if c.from, err = c.begins(filepath.Base(c.report)); err != nil {
+		return labmesh.Outcome{}, err
+	}
 	args := expand(c.conf.Command, c.files, c.report)
 	c.name = args[0]
 	exit, err := c.within(ctx, caseTimeout(&c.conf)*time.Duration(max(len(c.files), 1)), worker.Program{Name: args[0], Args: args[1:]})
@@ -100,9 +108,21 @@ func (c *commandRun) run(ctx context.Context) (labmesh.Outcome, error) {
 	if _, _, stopped := worker.Stopped(ctx); stopped && exit.Stopped {
 		return c.stopped(ctx), nil
 	}
+	if c.portWasTaken(exit) {
+		return c.unfinished(ctx), nil
+	}
 	seen, err := c.readReport()
 	c.judge(exit, seen, err)
 	return c.outcome(ctx), nil
+}
+
+// portWasTaken reports whether the run failed for a port that another program of the suite may have had.
+func (c *commandRun) portWasTaken(exit process.Exit) bool {
+	if exit.Code != 0 || exit.Signal != 0 {
+		c.clashes(verdict{verdict: labmesh.TestError})
+	}
+	_ = readReports(c.report, func(t junit.Result) { c.clashes(verdict{verdict: t.Verdict, message: t.Message}) }) // what is wrong with it is said later
+	return c.clashed()
 }
 
 // within runs p for no longer than limit, or without one for as long as it says something now and then.
@@ -150,6 +170,11 @@ func (c *commandRun) said() int64 {
 // stopped is the outcome of a command that was not let run to its end.
 func (c *commandRun) stopped(ctx context.Context) labmesh.Outcome {
 	_, _ = c.readReport() // there may be some already
+	return c.unfinished(ctx)
+}
+
+// unfinished is the outcome of a chunk whose command has not run to its end.
+func (c *commandRun) unfinished(ctx context.Context) labmesh.Outcome {
 	o := c.outcome(ctx)
 	cause, message, _ := worker.Stopped(ctx)
 	o.OK, o.Cause, o.Error = false, cause, message

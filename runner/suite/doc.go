@@ -17,9 +17,7 @@
 // takes up an attempt again reads the files from their beginning, comes to where
 // it was, and records the same cases in the same order.
 //
-// # Before there is a slot
+// # Ports
 //
-// [Begin] starts the interpreter of a chunk that waits for one. It loads the
-// framework with what plugins are installed, and goes on to what is the suite's
-// own when a file is made: [Run]'s part, once there is a slot.
+// Programs of one suite that need the same port take turns: see [Turns].
 package suite

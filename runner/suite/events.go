@@ -152,7 +152,7 @@ func (c *chunk) supervise(ctx context.Context, l *launched, path string, w watch
 			if t.read > eventsBytesMax {
 				failed = errTooMuch
 			}
-			if failed != nil || w.look(now) {
+			if failed != nil || c.clashed() || w.look(now) {
 				l.stop(errKilled)
 				work.none()
 			}

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -53,23 +54,30 @@ func (c *goChunk) run(ctx context.Context) (_ labmesh.Outcome, err error) {
 		return c.collectGo(ctx)
 	}
 	c.conf.FailFast = c.conf.FailFast || c.flags.on("failfast")
+	var left []string
 	for n := 0; ; n++ {
-		left := c.open()
+		if !c.clashed() { // else all of it again: what came before may be what has the port
+			left = c.open()
+		}
 		if len(left) == 0 {
 			for _, crash := range c.crashes {
 				c.record(crash.verdict)
 			}
 		}
-		if len(left) == 0 || c.halted || ctx.Err() != nil {
+		if len(left) == 0 || c.halted || ctx.Err() != nil || !c.await(ctx, strconv.Itoa(n), nil) {
 			return c.outcome(ctx), nil
 		}
 		run := c.nextGo(left, n)
 		exit, err := c.supervise(ctx, c.launch(ctx, c.goInto(run.events, run.home, run.args(n))), run.events, run)
+		c.turn.end()
 		if err != nil && !errors.Is(err, errTooMuch) {
 			return c.outcome(ctx), err
 		}
 		if ctx.Err() != nil {
 			return c.outcome(ctx), nil
+		}
+		if c.clashed() {
+			continue
 		}
 		for _, name := range run.conclude(exit, err) {
 			c.alone[name] = true

@@ -216,7 +216,13 @@ func (s *goSession) finish(t *goTest, top string, v verdict) {
 	if !wanted {
 		return // only one of its subtests was asked for
 	}
+	if slices.ContainsFunc(t.subs, s.c.clashes) || s.c.clashes(v) {
+		return // before any of its subtests is recorded
+	}
 	if s.c.ended[id] {
+		if v.verdict.Bad() {
+			s.bad++ // it explains the exit code
+		}
 		s.repeats.failedAfter(top, v)
 		return
 	}

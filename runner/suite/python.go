@@ -10,6 +10,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -80,14 +81,19 @@ func (c *pyChunk) run(ctx context.Context) (o labmesh.Outcome, err error) {
 		c.a.Divides(c.work)
 		defer c.a.Divides(nil)
 	}
+	var s *session
 	for n := 0; ; n++ {
 		left := c.open()
+		if c.clashed() { // all of it again: what came before may be what has the port
+			left = slices.DeleteFunc(slices.Clone(c.conf.Cases), func(id string) bool { return !s.cases[id] })
+		}
 		named := n > 0 || c.conf.Share == nil // the first interpreter says which cases are in a share
-		if named && len(left) == 0 || c.halted || ctx.Err() != nil {
+		if named && len(left) == 0 || c.halted || ctx.Err() != nil || !c.await(ctx, strconv.Itoa(n), c.work.asked) {
 			return c.outcome(ctx), nil
 		}
-		s := newSession(c, left)
+		s = newSession(c, left)
 		exit, err := c.interpret(ctx, n, c.planOf(n, left), s)
+		c.turn.end()
 		if err != nil && !errors.Is(err, errTooMuch) {
 			return c.outcome(ctx), err
 		}
@@ -97,7 +103,8 @@ func (c *pyChunk) run(ctx context.Context) (o labmesh.Outcome, err error) {
 		if full := s.diskFull(); full != nil {
 			return labmesh.Outcome{Cause: labmesh.CauseDisk, Error: full.Error(), Result: c.outcome(ctx).Result}, nil
 		}
-		if !s.conclude(exit, err) {
+		more := c.clashed() || s.conclude(exit, err)
+		if !more && !c.clashed() { // its end may be what tells of the port
 			return c.outcome(ctx), nil
 		}
 	}

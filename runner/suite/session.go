@@ -43,6 +43,8 @@ const (
 	kindInterrupted = "interrupted" // a test ended the session
 	kindWarning     = "warning"     // of the framework or the tests
 	kindTimeout     = "timeout"     // the supervisor's: the test is to be killed
+	kindTaken       = "taken"       // a port is in use, and not by this interpreter
+	kindInUse       = "in use"      // a test has printed so, and the framework keeps that to itself
 	kindDone        = "done"
 )
 
@@ -95,8 +97,8 @@ func newSession(c *pyChunk, cases []string) *session {
 // line takes the next event of the interpreter.
 func (s *session) line(line []byte) {
 	var e event
-	if json.Unmarshal(line, &e) != nil {
-		return // not ours
+	if json.Unmarshal(line, &e) != nil || s.c.clashed() {
+		return // not ours, or it does not count
 	}
 	switch e.Kind {
 	case kindItem:
@@ -141,6 +143,10 @@ func (s *session) line(line []byte) {
 		if !slices.Contains(s.c.warnings, e.Text) && len(s.c.warnings) < warningsMax {
 			s.c.warnings = append(s.c.warnings, clip(e.Text, warningBytesMax))
 		}
+	case kindInUse:
+		s.c.turn.suspect = true
+	case kindTaken:
+		s.c.portTaken()
 	case kindInterrupted:
 		s.interrupt, s.well = e.Text, e.Verdict == labmesh.TestSkipped
 	case kindDone:
@@ -163,6 +169,9 @@ func (s *session) end(e event) {
 
 // say records the verdict on a case.
 func (s *session) say(id string, v labmesh.TestVerdict, seconds float64, message string) {
+	if s.cases[id] && s.c.ended[id] && v.Bad() {
+		s.bad-- // it ran again, and explains the exit code
+	}
 	if !s.cases[id] || s.c.ended[id] {
 		return // nobody asked, or it is known
 	}

@@ -1,9 +1,11 @@
 """What the pytest and the unittest side have in common: the plan, and events.
 
 An event is one line of JSON, appended to a file in one write. Only the process
-that was started writes: a child that a test forks and that runs on does not.
+that was started writes: a child that a test forks and that runs on does not,
+except that a port was taken.
 """
 import contextlib
+import errno
 import gc
 import json
 import marshal
@@ -62,7 +64,7 @@ class Events:
         self._file = Held(path, os.O_WRONLY | os.O_APPEND | os.O_CREAT)
 
     def write(self, kind, **more):
-        if _own.getpid() != _pid:
+        if _own.getpid() != _pid and kind != "taken":
             return
         more["e"] = kind
         data, fd = (_own.dumps(more) + "\n").encode("ascii"), self._file.fd()
@@ -264,6 +266,29 @@ def keep_compiled(plan):
         return own.code(path, source, lambda: compiler(self, source, path))
 
     SourceFileLoader.get_code = get_code
+
+
+def watch_ports(events: Events) -> None:
+    """Says when a port is in use that this interpreter never had. A server in a thread dies of that quietly, and tests wait for it
+    for ever, or talk to that of another interpreter."""
+    import socket
+
+    plain, had = socket.socket.bind, set()
+    name_of = socket.socket.getsockname
+
+    def bind(self: socket.socket, address: object) -> None:
+        __tracebackhide__ = True
+        port = address[1] if isinstance(address, tuple) and len(address) > 1 and isinstance(address[1], int) else None
+        try:
+            plain(self, address)
+        except OSError as e:
+            if e.errno == errno.EADDRINUSE and port and port not in had:
+                events.write("taken")
+            raise
+        if port is not None:
+            had.add(port or name_of(self)[1])
+
+    socket.socket.bind = bind
 
 
 def as_read(name):

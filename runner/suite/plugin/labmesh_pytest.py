@@ -153,6 +153,8 @@ class Plugin:
     def pytest_runtest_logreport(self, report):
         self.said = True
         now = self.helpers.clock()  # pytest's own may stand still, as tests have clocks do
+        if report.when == "teardown" and any("already in use" in text or "EADDRINUSE" in text for _, text in report.sections):
+            self.events.write("in use")
         self.phases[report.when] = self.phases.get(report.when, 0) + now - self.mark
         self.mark = now
         if report.outcome == "rerun":
@@ -568,6 +570,7 @@ def main():
 
     plan = helpers.load_plan()
     events = helpers.Events(plan["events"])
+    helpers.watch_ports(events)
     sys.path.remove(HERE)
     sys.path[0] = os.getcwd()  # as with python3 -m pytest
     import pytest

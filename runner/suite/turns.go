@@ -1,0 +1,162 @@
+package suite
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"sync"
+
+	"github.com/labmesh/labmesh/output"
+)
+
+const (
+	crowdsMost  = 64      // suites of which it is remembered that they take turns, while none of their programs runs
+	searchedMax = 1 << 20 // bytes at the end of a program's output in which a failure is looked into
+)
+
+// inUse is how programs say that a port is taken.
+var inUse = regexp.MustCompile(`(?i)address (already )?in use|EADDRINUSE`)
+
+// Turns knows which test programs of each suite run on a worker. They run side by side until one finds a port in use. Then they
+// take turns, and that one runs again: at home it has the machine's ports to itself. The zero value is ready to use, by several
+// goroutines too.
+type Turns struct {
+	mu     sync.Mutex
+	crowds map[string]*crowd // by suite
+}
+
+// crowd are the programs of a suite.
+type crowd struct {
+	running []*turn
+	single  bool          // one at a time
+	fewer   chan struct{} // closed when one has ended
+}
+
+// turn is one run of a test program. The zero value is that of a chunk of no suite.
+type turn struct {
+	of      *Turns
+	crowd   *crowd
+	company bool // another program of the suite ran meanwhile; under the lock of Turns
+
+	searched [2]int64 // of stdout and stderr
+	suspect  bool     // it has printed that a port is in use
+	clashed  bool     // it is to run again, and what it says from here on does not count
+
+	mark   string // a file that says after how many verdicts of the chunk it clashed, for the worker's next life
+	marked *int   // what an earlier life wrote there
+}
+
+// enter counts t among the programs of a suite, or returns what to wait for before trying again.
+func (ts *Turns) enter(suite string, t *turn) (wait <-chan struct{}) {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	c := ts.crowds[suite]
+	if c == nil {
+		maps.DeleteFunc(ts.crowds, func(_ string, c *crowd) bool {
+			return len(c.running) == 0 && (!c.single || len(ts.crowds) > crowdsMost)
+		})
+		if ts.crowds == nil {
+			ts.crowds = map[string]*crowd{}
+		}
+		c = &crowd{fewer: make(chan struct{})}
+		ts.crowds[suite] = c
+	}
+	if c.single && len(c.running) > 0 {
+		return c.fewer
+	}
+	t.of, t.crowd, c.running = ts, c, append(c.running, t)
+	for _, one := range c.running {
+		one.company = len(c.running) > 1 || one.company
+	}
+	return nil
+}
+
+// end says that the program has ended.
+func (t *turn) end() {
+	if t.of == nil {
+		return
+	}
+	t.of.mu.Lock()
+	defer t.of.mu.Unlock()
+	t.crowd.running = slices.DeleteFunc(t.crowd.running, func(one *turn) bool { return one == t })
+	close(t.crowd.fewer)
+	t.crowd.fewer = make(chan struct{})
+}
+
+// crowded reports whether the program had company. Then its suite takes turns from now on.
+func (t *turn) crowded() bool {
+	if t.of == nil {
+		return false
+	}
+	t.of.mu.Lock()
+	defer t.of.mu.Unlock()
+	t.crowd.single = t.crowd.single || t.company
+	return t.company
+}
+
+// await returns when the program of this name may run, or false when ctx has ended. Its turn is to be ended then.
+// Whoever asks meanwhile to change the chunk's work is refused.
+func (c *chunk) await(ctx context.Context, name string, asked <-chan change) bool {
+	c.turn = &turn{mark: c.file("clashed." + name), searched: [2]int64{c.a.Output.Size(output.Stdout), c.a.Output.Size(output.Stderr)}}
+	if f, err := c.a.OpenShared(c.turn.mark, os.O_RDONLY); err == nil {
+		var after int
+		if _, err := fmt.Fscan(f, &after); err == nil {
+			c.turn.marked = &after
+		}
+		f.Close()
+	}
+	if c.conf.Suite == "" {
+		return true
+	}
+	for {
+		wait := c.m.Turns().enter(c.conf.Suite, c.turn)
+		if wait == nil {
+			return true
+		}
+		select {
+		case <-wait:
+		case g := <-asked:
+			g.agreed <- nil
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
+
+// portTaken takes in that the program at hand found a port in use.
+func (c *chunk) portTaken() {
+	if c.turn.clashed || c.turn.marked != nil || !c.turn.crowded() {
+		return
+	}
+	c.turn.clashed = true
+	_ = c.appendLine(c.turn.mark, fmt.Append(nil, c.verdicts())) // without it, and after a restart, the failure counts
+	const text = "a port was in use while several programs of the suite ran on this worker: they take turns, and this one runs again"
+	c.a.Output.Write(output.Stderr, []byte("\n[labmesh: "+text+"]\n"))
+	if !slices.Contains(c.warnings, text) {
+		c.warnings = append(c.warnings, text)
+	}
+}
+
+// clashed reports whether the program at hand is to run again. What it still says does not count.
+func (c *chunk) clashed() bool {
+	return c.turn.clashed || c.turn.marked != nil && c.verdicts() >= *c.turn.marked
+}
+
+// clashes reports whether a verdict does not count, since it may be for a port that another program of the suite had. A server that
+// could not start may have said so long before: tests talk to that of the other program until it ends.
+func (c *chunk) clashes(v verdict) bool {
+	if t := c.turn; v.verdict.Bad() && t.of != nil {
+		for i, s := range []output.Stream{output.Stdout, output.Stderr} {
+			size := c.a.Output.Size(s)
+			t.suspect = t.suspect || size > t.searched[i] && inUse.MatchString(c.printedSince(s, t.searched[i], searchedMax))
+			t.searched[i] = size
+		}
+		if t.suspect || inUse.MatchString(v.message) {
+			c.portTaken()
+		}
+	}
+	return c.clashed()
+}

@@ -1,0 +1,153 @@
+package runner_test
+
+import (
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/must"
+	"github.com/labmesh/labmesh/output"
+	"github.com/labmesh/labmesh/process"
+	"github.com/labmesh/labmesh/runner/suite"
+)
+
+// holdsPort has a port until another program has found it in use. It says so by a file, and learns of that by another.
+const holdsPort = `#!/usr/bin/env python3
+import os, socket, sys, time
+s = socket.socket()
+s.bind(("127.0.0.1", PORT))
+open("SHARED/held", "w").close()
+while not os.path.exists("SHARED/seen"): time.sleep(0.01)
+time.sleep(1)  # the other must wait, not try again
+open(sys.argv[1], "w").write('<testsuite><testcase name="holds"/></testsuite>')
+`
+
+const bindsInPython = `import socket, threading, time, unittest
+def bind():
+    s = socket.socket()
+    s.bind(("127.0.0.1", PORT))
+    return s
+class T(unittest.TestCase):
+    def test_1(self): T.before = True
+    def test_2(self): assert 0
+    def test_3(self):
+        assert T.before
+`
+
+const bindsInGo = `package p
+import ("log"; "net"; "testing")
+var before bool
+func bind() net.Listener { l, err := net.Listen("tcp", "127.0.0.1:PORT"); if err != nil { log.Print(err); return nil }; return l }
+func Test1(t *testing.T) { before = true }
+func Test2(t *testing.T) { t.Fail() }
+func Test3(t *testing.T) { t.Run("a", func(*testing.T) {}); if !before { t.Fatal() }
+`
+
+// TestProgramsThatNeedOnePortTakeTurns: each test ends as it does where the suite has the machine to itself.
+func TestProgramsThatNeedOnePortTakeTurns(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	needProgram(t, "go")
+	const (
+		inPython = "test_a.py::T::test_1 passed\ntest_a.py::T::test_2 failed\ntest_a.py::T::test_3 "
+		inGo     = ".::Test1 passed\n.::Test2 failed\n.::Test3/a passed\n.::Test3 "
+		quiet    = "        got = []\n        threading.Thread(target=lambda: got.append(bind())).start()\n        while not got: time.sleep(0.01)\n"
+		child    = `import subprocess, sys; T.before = not subprocess.call([sys.executable, "-c", "import socket; socket.socket().bind(('127.0.0.1', PORT))"])`
+		command  = "#!/bin/sh\npython3 -c 'import socket; socket.socket().bind((\"127.0.0.1\", PORT))' && echo '<testsuite><testcase name=\"a\"/></testsuite>' >$1"
+	)
+	python, goCases := ids("test_a.py::T::test_1 test_a.py::T::test_2 test_a.py::T::test_3"), ids(".::Test1 .::Test2 .::Test3")
+	for name, c := range map[string]struct {
+		conf       suite.Config
+		file, text string
+		want       string
+	}{
+		"pytest":                       {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", bindsInPython + "        bind().close()\n", inPython + "passed\n"},
+		"a share":                      {suite.Config{Framework: suite.Pytest, Share: &suite.Share{Parts: 1}}, "test_a.py", bindsInPython + "        bind().close()\n", inPython + "passed\n"},
+		"a thread that dies of it":     {suite.Config{Framework: suite.Unittest, Cases: python}, "test_a.py", bindsInPython + quiet, inPython + "passed\n"},
+		"a server that said so before": {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", strings.Replace(bindsInPython, "T.before = True", child, 1), inPython + "passed\n"},
+		"a port of its own":            {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", bindsInPython + "        s = bind()\n        bind()\n", inPython + "failed\n"},
+		"go":                           {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + "if bind() == nil { t.Fail() } }", inGo + "passed\n"},
+		"go ends its program":          {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + "if bind() == nil { log.Fatal() } }", inGo + "passed\n"},
+		"go said so before":            {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", strings.Replace(bindsInGo, "before = true", "before = bind() != nil", 1) + "}", inGo + "passed\n"},
+		"go has it itself":             {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + "if l := bind(); bind() == nil { t.Error(l) } }", inGo + "failed\n"},
+		"a command":                    {suite.Config{Framework: suite.Command, Command: ids("{file} {junit}"), Files: ids("a.sh")}, "a.sh", command, "a.sh::a passed\n"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b, shared := newBed(t), t.TempDir()
+			fill := strings.NewReplacer("PORT", freePort(t), "SHARED", shared).Replace
+			c.conf.Suite = "s"
+			holder := b.attempt(t, map[string]string{"holds": fill(holdsPort)}, suite.Config{Suite: "s", Framework: suite.Command, Command: ids("{file} {junit}"), Files: ids("holds")})
+			a := b.attempt(t, map[string]string{"go.mod": goTree["go.mod"], c.file: fill(c.text)}, c.conf)
+			held, ended := make(chan chunk), make(chan chunk)
+			go func() { held <- b.run(t, holder) }()
+			until(t, func() bool { _, err := os.Stat(filepath.Join(shared, "held")); return err == nil })
+			go func() { ended <- b.run(t, a) }()
+			until(t, func() bool { return strings.Contains(a.Output.Excerpt(output.Stderr).Text, "they take turns") })
+			must.Do(t, os.WriteFile(filepath.Join(shared, "seen"), nil, 0o600))
+			if first, got := <-held, <-ended; !first.outcome.OK || got.verdicts() != c.want || strings.Count(a.Output.Excerpt(output.Stderr).Text, "they take turns") != 1 {
+				t.Errorf("%s%s%+v", first.verdicts(), got.verdicts(), got.outcome)
+			}
+			if name != "pytest" {
+				return
+			}
+			var again []string // after a restart of the worker
+			a.Output, a.Record = output.New(t.TempDir()), func(cases []labmesh.TestCase) {
+				again = append(again, idOf(cases[0])+" "+string(cases[0].Verdict)+"\n")
+			}
+			_, err := suite.Run(t.Context(), &replayed{exits: []process.Exit{{Code: -1, Signal: 15, Stopped: true}, {Code: 1}}}, a, c.conf)
+			if err != nil || strings.Join(again, "") != c.want {
+				t.Errorf("taken up again: %v, %v", again, err)
+			}
+		})
+	}
+}
+
+// TestAPortThatOthersHaveFailsATestAtOnce: no program of the suite can have had it.
+func TestAPortThatOthersHaveFailsATestAtOnce(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	l := must.Get(new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0"))(t)
+	defer l.Close()
+	_, port, _ := net.SplitHostPort(l.Addr().String())
+	tree := map[string]string{"test_a.py": strings.ReplaceAll(bindsInPython, "PORT", port) + "        bind()\n"}
+	c := runChunk(t, tree, suite.Config{Suite: "s", Framework: suite.Pytest, Cases: ids("test_a.py::T::test_1 test_a.py::T::test_3")})
+	c.want(t, "test_a.py::T::test_3", labmesh.TestFailed, "already in use")
+	if strings.Contains(string(c.outcome.Result), "take turns") {
+		t.Errorf("%s", c.outcome.Result)
+	}
+}
+
+// portsGiven counts the ports of freePort.
+var portsGiven atomic.Int32
+
+// freePort is one that nothing has, below those that the system gives out by itself.
+func freePort(t *testing.T) string {
+	t.Helper()
+	for {
+		port := strconv.Itoa(12_000 + os.Getpid()%400*16 + int(portsGiven.Add(1)))
+		if l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:"+port); err == nil {
+			must.Do(t, l.Close())
+			return port
+		}
+	}
+}
+
+// until waits for something to hold.
+func until(t *testing.T, holds func() bool) {
+	t.Helper()
+	tick := time.NewTicker(10 * time.Millisecond)
+	defer tick.Stop()
+	for end := time.Now().Add(time.Minute); !holds(); <-tick.C {
+		if time.Now().After(end) {
+			t.Error("it did not come about")
+			return
+		}
+	}
+}
