@@ -71,6 +71,7 @@ func TestProgramsThatNeedOnePortTakeTurns(t *testing.T) {
 		"a share":                      {suite.Config{Framework: suite.Pytest, Share: &suite.Share{Parts: 1}}, "test_a.py", bindsInPython + "        bind().close()\n", inPython + "passed\n"},
 		"a thread that dies of it":     {suite.Config{Framework: suite.Unittest, Cases: python}, "test_a.py", bindsInPython + quiet, inPython + "passed\n"},
 		"a server that said so before": {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", strings.Replace(bindsInPython, "T.before = True", child, 1), inPython + "passed\n"},
+		"as a file is imported":        {suite.Config{Framework: suite.Unittest, Cases: python}, "test_a.py", bindsInPython + "bind()\n", inPython + "passed\n"},
 		"a port of its own":            {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", bindsInPython + "        s = bind()\n        bind()\n", inPython + "failed\n"},
 		"go":                           {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + "if bind() == nil { t.Fail() } }", inGo + "passed\n"},
 		"go ends its program":          {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + "if bind() == nil { log.Fatal() } }", inGo + "passed\n"},
@@ -121,6 +122,21 @@ func TestAPortThatOthersHaveFailsATestAtOnce(t *testing.T) {
 	c.want(t, "test_a.py::T::test_3", labmesh.TestFailed, "already in use")
 	if strings.Contains(string(c.outcome.Result), "take turns") {
 		t.Errorf("%s", c.outcome.Result)
+	}
+}
+
+// TestToWatchPortsChangesNothingElse: a suite may have modules with the names of socket and of what that imports.
+func TestToWatchPortsChangesNothingElse(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const test = "import unittest, socket\nclass T(unittest.TestCase):\n    def test_a(self): "
+	for name, tree := range map[string]map[string]string{
+		"its own":  {"socket.py": "mine = True\n", "test_a.py": test + "assert socket.mine\n"},
+		"Python's": {"test_a.py": test + "assert socket.socket.bind.__doc__; self.assertRaises(TypeError, socket.socket().bind, address=('127.0.0.1', 0))\n"},
+	} {
+		if c := runChunk(t, tree, suite.Config{Framework: suite.Unittest, Cases: ids("test_a.py::T::test_a")}); !c.outcome.OK {
+			t.Errorf("%s: %+v", name, c.cases)
+		}
 	}
 }
 

@@ -113,6 +113,9 @@ func (s *session) line(line []byte) {
 			s.c.a.Collects(s.list())
 		}
 	case kindError:
+		if inUse.MatchString(e.Text) {
+			s.c.portTaken()
+		}
 		if _, ok := s.found.broken[e.ID]; !ok {
 			s.found.order = append(s.found.order, e.ID)
 		}

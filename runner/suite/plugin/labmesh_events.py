@@ -17,6 +17,7 @@ import warnings
 import zlib
 from collections.abc import Callable
 from fcntl import LOCK_EX, LOCK_UN, flock, ioctl
+from functools import wraps
 from types import CodeType, SimpleNamespace
 
 TEXT_MAX = 3500  # characters of one message
@@ -62,10 +63,12 @@ class Held:
 class Events:
     def __init__(self, path):
         self._file = Held(path, os.O_WRONLY | os.O_APPEND | os.O_CREAT)
+        self._ports = False  # whether they are watched
 
     def write(self, kind, **more):
         if _own.getpid() != _pid and kind != "taken":
             return
+        self._ports = self._ports or watch_ports(self)
         more["e"] = kind
         data, fd = (_own.dumps(more) + "\n").encode("ascii"), self._file.fd()
         while data:
@@ -268,19 +271,21 @@ def keep_compiled(plan):
     SourceFileLoader.get_code = get_code
 
 
-def watch_ports(events: Events) -> None:
+def watch_ports(events: Events) -> bool:
     """Says when a port is in use that this interpreter never had. A server in a thread dies of that quietly, and tests wait for it
-    for ever, or talk to that of another interpreter."""
-    import socket
+    for ever, or talk to that of another interpreter. Returns False while nobody has imported socket: a suite may have its own
+    modules with the names of those that it needs."""
+    sockets = getattr(sys.modules.get("socket"), "socket", None)
+    if type(sockets) is not type or sockets.__module__ != "socket" or "bind" in vars(sockets) or not hasattr(sockets, "bind"):
+        return False
+    plain, name_of, had = sockets.bind, sockets.getsockname, set()
 
-    plain, had = socket.socket.bind, set()
-    name_of = socket.socket.getsockname
-
-    def bind(self: socket.socket, address: object) -> None:
+    @wraps(plain)
+    def bind(self: object, *args: object, **named: object) -> None:
         __tracebackhide__ = True
-        port = address[1] if isinstance(address, tuple) and len(address) > 1 and isinstance(address[1], int) else None
+        port = args[0][1] if args and isinstance(args[0], tuple) and len(args[0]) > 1 and isinstance(args[0][1], int) else None
         try:
-            plain(self, address)
+            plain(self, *args, **named)
         except OSError as e:
             if e.errno == errno.EADDRINUSE and port and port not in had:
                 events.write("taken")
@@ -288,7 +293,8 @@ def watch_ports(events: Events) -> None:
         if port is not None:
             had.add(port or name_of(self)[1])
 
-    socket.socket.bind = bind
+    sockets.bind = bind
+    return True
 
 
 def as_read(name):

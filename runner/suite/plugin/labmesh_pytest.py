@@ -570,7 +570,6 @@ def main():
 
     plan = helpers.load_plan()
     events = helpers.Events(plan["events"])
-    helpers.watch_ports(events)
     sys.path.remove(HERE)
     sys.path[0] = os.getcwd()  # as with python3 -m pytest
     import pytest

@@ -424,7 +424,6 @@ def main():
     plan = helpers.load_plan()
     helpers.keep_compiled(plan)
     events = helpers.Events(plan["events"])
-    helpers.watch_ports(events)
     opts = options(plan.get("args") or [])
     sys.argv[:] = [os.path.basename(sys.executable) + " -m unittest", *plan.get("args", ())]  # as unittest leaves it
     share, every, tests, around = plan.get("share"), [], [], {}
