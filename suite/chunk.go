@@ -199,6 +199,29 @@ func (u *underway) running(start float64, now time.Time) (seconds float64) {
 	return seconds
 }
 
+// People are told of a case that has taken stalledAfter, and stalledTimes as long as was thought.
+const (
+	stalledAfter = time.Minute
+	stalledTimes = 3
+)
+
+// stalled is the next case of the chunk that has ended none for the longest time; "" where all go on.
+func (u *underway) stalled(now time.Time) (id string) {
+	longest := stalledAfter
+	for _, n := range u.ids() {
+		c := u.chunks[n]
+		since := now.Sub(c.progress)
+		if c.started.IsZero() || since < longest {
+			continue
+		}
+		at := slices.IndexFunc(c.items, func(it *item) bool { _, left := c.left[it]; return left })
+		if at >= 0 && since.Seconds()*c.worker.Speed() > stalledTimes*c.items[at].Case.Seconds {
+			id, longest = c.items[at].Case.ID, since
+		}
+	}
+	return id
+}
+
 // busy reports whether each slot of a worker has a chunk that has begun.
 func (u *underway) busy(w *worker) bool {
 	begun := 0

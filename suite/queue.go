@@ -374,8 +374,8 @@ func (q *Queue) ETA(now time.Time) float64 {
 	return p.rest()
 }
 
-// Busy is how many chunks run, and on how many workers.
-func (q *Queue) Busy() (chunks, workers int) {
+// Busy is how many chunks run, on how many workers, and the case that one of them has been at for long, if there is one.
+func (q *Queue) Busy(now time.Time) (chunks, workers int, stalled string) {
 	seen := map[labmesh.WorkerID]bool{}
 	for _, c := range q.out.chunks {
 		if !c.started.IsZero() {
@@ -383,5 +383,5 @@ func (q *Queue) Busy() (chunks, workers int) {
 			seen[c.Worker] = true
 		}
 	}
-	return chunks, len(seen)
+	return chunks, len(seen), q.out.stalled(now)
 }

@@ -2,6 +2,7 @@ package suite_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/suite"
@@ -41,6 +42,19 @@ func TestWhatHadEndedIsNotRunAgain(t *testing.T) {
 	}
 	if len(left) != 2 || !left["once"] || !left["open"] {
 		t.Errorf("%v ran again", left)
+	}
+}
+
+func TestACaseThatTakesLongIsNamed(t *testing.T) {
+	t.Parallel()
+	q := suite.New(casesOf("a", "b", "c"), suite.Options{Together: "file"})
+	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
+	c := hand(t, q, start)
+	q.Recorded(c.ID, suite.Source{Task: "t", Attempt: 1, Worker: "w1"}, 0, []labmesh.TestCase{record("a", labmesh.TestPassed)}, start)
+	for after, want := range map[time.Duration]string{time.Second: "", time.Hour: c.Cases[1].ID} {
+		if _, _, at := q.Busy(start.Add(after)); at != want {
+			t.Errorf("after %s at %q, want %q", after, at, want)
+		}
 	}
 }
 

@@ -22,13 +22,14 @@ type screen struct {
 	live  bool
 	began time.Time
 
-	mu     sync.Mutex
-	drawn  bool
-	last   time.Time // of a plain line
-	named  int
-	before string
-	done   int       // cases, when
-	due    time.Time // was said to be the end
+	mu      sync.Mutex
+	drawn   bool
+	last    time.Time // of a plain line
+	named   int
+	before  string
+	stalled string    // the case that was last said to take long
+	done    int       // cases, when
+	due     time.Time // was said to be the end
 }
 
 func newScreen(a *app) *screen {
@@ -47,6 +48,11 @@ func (s *screen) show(p suiterun.Progress) {
 		}
 		s.a.note("%s %s", s.a.paint(s.a.err, colour, what), printable(id))
 	})
+	if p.Stalled != "" && p.Stalled != s.stalled {
+		s.stalled = p.Stalled
+		s.wipe()
+		s.a.note("labmesh: %s has had no result for over a minute; with --timeout a test that hangs is ended", printable(p.Stalled))
+	}
 	switch {
 	case p.Final:
 		s.wipe()

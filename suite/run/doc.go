@@ -115,12 +115,13 @@ type Progress struct {
 	Collecting  bool          `json:"collecting,omitempty"`
 	Waiting     string        `json:"waiting,omitempty"` // why nothing runs, "" when something does
 	Counts      suite.Counts  `json:"counts"`
-	Chunks      int           `json:"chunks"`        // that run
-	Workers     int           `json:"workers"`       // that run one
-	ETA         time.Duration `json:"eta,omitempty"` // until the end, 0 when nobody knows
-	Failed      []string      `json:"-"`             // ids of cases that failed for good since the last time
-	Flaky       []string      `json:"-"`             // … that passed after they had failed
-	Quarantined []string      `json:"-"`             // … that failed in quarantine
+	Chunks      int           `json:"chunks"`            // that run
+	Workers     int           `json:"workers"`           // that run one
+	Stalled     string        `json:"stalled,omitempty"` // the case that a chunk has been at for long
+	ETA         time.Duration `json:"eta,omitempty"`     // until the end, 0 when nobody knows
+	Failed      []string      `json:"-"`                 // ids of cases that failed for good since the last time
+	Flaky       []string      `json:"-"`                 // … that passed after they had failed
+	Quarantined []string      `json:"-"`                 // … that failed in quarantine
 	Final       bool          `json:"final,omitempty"`
 }
 

@@ -300,7 +300,7 @@ func (r *runner) show(final bool) {
 	}
 	r.shown = now
 	p := Progress{Final: final, Counts: r.queue.Counts()}
-	p.Chunks, p.Workers = r.queue.Busy()
+	p.Chunks, p.Workers, p.Stalled = r.queue.Busy(now)
 	p.ETA = time.Duration(r.queue.ETA(now) * float64(time.Second))
 	if p.Chunks == 0 && !final {
 		p.Waiting = r.fleet.waits()
