@@ -49,6 +49,15 @@ func Test2(t *testing.T) { t.Fail() }
 func Test3(t *testing.T) { t.Run("a", func(*testing.T) {}); if !before { t.Fatal() }
 `
 
+// sideBySide are tests that end their program when both run.
+const sideBySide = `package p
+import ("log"; "sync/atomic"; "testing"; "time")
+var n atomic.Int32
+func both(t *testing.T) { t.Parallel(); if n.Add(1) > 1 { log.Fatal("address in use") }; time.Sleep(time.Second) }
+func TestA(t *testing.T) { both(t) }
+func TestB(t *testing.T) { both(t) }
+`
+
 // TestProgramsThatNeedOnePortTakeTurns: each test ends as it does where the suite has the machine to itself.
 func TestProgramsThatNeedOnePortTakeTurns(t *testing.T) {
 	t.Parallel()
@@ -72,10 +81,13 @@ func TestProgramsThatNeedOnePortTakeTurns(t *testing.T) {
 		"a thread that dies of it":     {suite.Config{Framework: suite.Unittest, Cases: python}, "test_a.py", bindsInPython + quiet, inPython + "passed\n"},
 		"a server that said so before": {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", strings.Replace(bindsInPython, "T.before = True", child, 1), inPython + "passed\n"},
 		"as a file is imported":        {suite.Config{Framework: suite.Unittest, Cases: python}, "test_a.py", bindsInPython + "bind()\n", inPython + "passed\n"},
+		"an end that fails alone too":  {suite.Config{Framework: suite.Unittest, Cases: ids("test_a.py::T::test_1")}, "test_a.py", bindsInPython + "import atexit, os; atexit.register(lambda: (print('address in use'), os._exit(3)))\n", "test_a.py::T::test_1 passed\nunittest:: error\n"},
 		"a port of its own":            {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", bindsInPython + "        s = bind()\n        bind()\n", inPython + "failed\n"},
 		"go":                           {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + "if bind() == nil { t.Fail() } }", inGo + "passed\n"},
 		"go ends its program":          {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + "if bind() == nil { log.Fatal() } }", inGo + "passed\n"},
 		"go said so before":            {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", strings.Replace(bindsInGo, "before = true", "before = bind() != nil", 1) + "}", inGo + "passed\n"},
+		"go fails alone too":           {suite.Config{Framework: suite.Go, Cases: ids(".::Test1")}, "a_test.go", bindsInGo + "}\nfunc TestMain(m *testing.M) { m.Run(); log.Fatal(`address in use`) }", ".::Test1 passed\n.:: error\n"},
+		"go dies side by side":         {suite.Config{Framework: suite.Go, Args: ids("-parallel=2"), Cases: ids(".::TestA .::TestB")}, "a_test.go", sideBySide, ".::TestA passed\n.::TestB passed\n.:: error\n"},
 		"go has it itself":             {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + "if l := bind(); bind() == nil { t.Error(l) } }", inGo + "failed\n"},
 		"a command":                    {suite.Config{Framework: suite.Command, Command: ids("{file} {junit}"), Files: ids("a.sh")}, "a.sh", command, "a.sh::a passed\n"},
 	} {

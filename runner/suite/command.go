@@ -118,10 +118,10 @@ func (c *commandRun) run(ctx context.Context) (labmesh.Outcome, error) {
 
 // portWasTaken reports whether the run failed for a port that another program of the suite may have had.
 func (c *commandRun) portWasTaken(exit process.Exit) bool {
-	if exit.Code != 0 || exit.Signal != 0 {
+	err := readReports(c.report, func(t junit.Result) { c.clashes(verdict{verdict: t.Verdict, message: t.Message}) })
+	if err != nil || exit.Code != 0 || exit.Signal != 0 {
 		c.clashes(verdict{verdict: labmesh.TestError})
 	}
-	_ = readReports(c.report, func(t junit.Result) { c.clashes(verdict{verdict: t.Verdict, message: t.Message}) }) // what is wrong with it is said later
 	return c.clashed()
 }
 

@@ -57,7 +57,7 @@ func (c *goChunk) run(ctx context.Context) (_ labmesh.Outcome, err error) {
 	var left []string
 	for n := 0; ; n++ {
 		if !c.clashed() { // else all of it again: what came before may be what has the port
-			left = c.open()
+			left, c.turn = c.open(), &turn{}
 		}
 		if len(left) == 0 {
 			for _, crash := range c.crashes {
@@ -79,8 +79,10 @@ func (c *goChunk) run(ctx context.Context) (_ labmesh.Outcome, err error) {
 		if c.clashed() {
 			continue
 		}
-		for _, name := range run.conclude(exit, err) {
-			c.alone[name] = true
+		if alone := run.conclude(exit, err); !c.clashed() { // its end may be what tells of the port
+			for _, name := range alone {
+				c.alone[name] = true
+			}
 		}
 	}
 }

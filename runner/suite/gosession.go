@@ -82,7 +82,9 @@ func newGoSession(c *goChunk, dir string, cases []string) *goSession {
 		repeats: goRepeats{fine: map[string]bool{}, held: map[string]*goTimes{}}, want: map[string]string{}, tests: map[string]*goTest{}}
 	for _, id := range cases {
 		_, name, _ := strings.Cut(id, "::")
-		s.want[name] = id
+		if s.want[name] = id; c.ended[id] {
+			s.ended++ // it runs again for a port: how the program ends still counts
+		}
 	}
 	return s
 }
@@ -255,6 +257,9 @@ func (s *goSession) release() {
 }
 
 func (s *goSession) say(v verdict) {
+	if s.c.clashes(v) {
+		return
+	}
 	if s.ended++; v.verdict.Bad() {
 		s.bad++
 	}
@@ -375,7 +380,10 @@ func (s *goSession) crashedTogether(names []string, exit process.Exit, err error
 		printed.WriteString(s.tests[name].text())
 	}
 	text := printed.String() + s.said.all()
-	s.c.crashes = append(s.c.crashes, goCrash{ids, verdict{file: s.dirOf, verdict: labmesh.TestError,
-		message: fmt.Sprintf("crashed while running %s side by side, and with none of them alone: %s\n%s", strings.Join(names, ", "), goEnding(exit, err, text), text)}})
+	v := verdict{file: s.dirOf, verdict: labmesh.TestError,
+		message: fmt.Sprintf("crashed while running %s side by side, and with none of them alone: %s\n%s", strings.Join(names, ", "), goEnding(exit, err, text), text)}
+	if !s.c.clashes(v) {
+		s.c.crashes = append(s.c.crashes, goCrash{ids, v})
+	}
 	return ids
 }

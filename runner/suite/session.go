@@ -89,7 +89,9 @@ type found struct {
 func newSession(c *pyChunk, cases []string) *session {
 	s := &session{c: c, cases: make(map[string]bool, len(cases)), found: found{broken: map[string]string{}, skipped: map[string]string{}}, seen: c.printed(), bad: c.badCases()}
 	for _, id := range cases {
-		s.cases[id] = true
+		if s.cases[id] = true; c.ended[id] {
+			s.ended++ // it runs again for a port: how the interpreter ends still counts
+		}
 	}
 	return s
 }
@@ -97,7 +99,7 @@ func newSession(c *pyChunk, cases []string) *session {
 // line takes the next event of the interpreter.
 func (s *session) line(line []byte) {
 	var e event
-	if json.Unmarshal(line, &e) != nil || s.c.clashed() {
+	if json.Unmarshal(line, &e) != nil || s.c.turn.clashed {
 		return // not ours, or it does not count
 	}
 	switch e.Kind {
