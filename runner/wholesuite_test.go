@@ -98,6 +98,20 @@ func TestWhoHoldsAFixtureIsAsPytestHasIt(t *testing.T) {
 	runChunk(t, tree, suite.Config{Framework: suite.Pytest, Cases: ids("test_b.py::test_a")}).want(t, "test_b.py::test_a", labmesh.TestError, "the last to share it: test_b.py::test_b")
 }
 
+// TestAFixtureThatIsSetUpAgainHasAnotherError: pytest comes to a file once for each parameter of a fixture of the session.
+func TestAFixtureThatIsSetUpAgainHasAnotherError(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	tree := map[string]string{
+		"conftest.py": "import pytest\n@pytest.fixture(scope='session', params=[1, 2])\ndef g(): pass\n",
+		"test_a.py":   "import pytest\n@pytest.fixture(scope='module')\ndef m():\n    yield\n    assert 0\ndef test_a(g, m): pass\n",
+		"test_b.py":   "def test_b(g): pass\n",
+	}
+	c := runChunk(t, tree, suite.Config{Framework: suite.Pytest, Share: &suite.Share{Parts: 1}})
+	c.want(t, "test_a.py::test_a[1]", labmesh.TestError, "in teardown: fixture m of test_a.py\n")
+	c.want(t, "test_a.py::test_a[2]", labmesh.TestError, "in teardown: fixture m of test_a.py, time 2\n")
+}
+
 // TestProgramsThatTestsStartAreNotSetUpForUs: one that forgets to flush, or depends on the order of a set, would pass.
 func TestProgramsThatTestsStartAreNotSetUpForUs(t *testing.T) {
 	t.Parallel()

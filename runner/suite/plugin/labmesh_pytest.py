@@ -42,6 +42,7 @@ class Plugin:
         self.root, self.files = ".", {}  # from where pytest names what it collects, as seen from here, and files by these names
         self.needs, self.aside = None, False  # what tests depend on, and whether that runs
         self.successor = {}  # of each test, among all that were collected
+        self.stints = {}  # once a shared fixture has failed
         self.want = None
         if not plan.get("collect") and not self.share:
             self.want = set(plan["cases"])
@@ -188,6 +189,9 @@ class Plugin:
         report.labmesh_of, holder = shared_by(item, error)
         if holder is None:
             return
+        self.stints = self.stints or stints([*self.successor, *list(self.successor.values())[-1:]])
+        if self.stints.get((item, holder), 1) > 1:  # pytest alone sets it up as often, and has an error each time
+            report.labmesh_of = "%s, time %d\n" % (report.labmesh_of.rstrip("\n"), self.stints[item, holder])
         last = item  # after which pytest alone takes the fixture down, and whose mark alone can excuse it
         while last in self.successor and holder in self.successor[last].listchain():
             last = self.successor[last]
@@ -336,6 +340,17 @@ def shared_by(item: "Item", error: BaseException) -> "tuple[str, Node | None]":
                 return "fixture %s%s of %s\n" % (fixture.argname, which, "the session" if holder is item.session else holder.nodeid), holder
         at = at.tb_next
     return "", None
+
+
+def stints(items: "list[Item]") -> "dict[tuple[Item, Node], int]":
+    """For each test and each node that holds it, which time the suite has come to that node: tests of others may be in between."""
+    found, times, before = {}, {}, []
+    for item in items:
+        chain = item.listchain()[:-1]
+        for node in chain:
+            found[item, node] = times[node] = times.get(node, 0) + (node not in before)
+        before = chain
+    return found
 
 
 def excuses(item: "Item") -> bool:
