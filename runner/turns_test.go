@@ -110,13 +110,17 @@ func TestProgramsThatNeedOnePortTakeTurns(t *testing.T) {
 			if name != "pytest" {
 				return
 			}
-			var again []string // after a restart of the worker
-			a.Output, a.Record = output.New(t.TempDir()), func(cases []labmesh.TestCase) {
-				again = append(again, idOf(cases[0])+" "+string(cases[0].Verdict)+"\n")
-			}
-			_, err := suite.Run(t.Context(), &replayed{exits: []process.Exit{{Code: -1, Signal: 15, Stopped: true}, {Code: 1}}}, a, c.conf)
-			if err != nil || strings.Join(again, "") != c.want {
-				t.Errorf("taken up again: %v, %v", again, err)
+			for _, when := range []string{"after", "before"} {
+				var again []string
+				a.Output = output.New(t.TempDir())
+				a.Record = func(cases []labmesh.TestCase) {
+					again = append(again, idOf(cases[0])+" "+string(cases[0].Verdict)+"\n")
+				}
+				_, err := suite.Run(t.Context(), &replayed{exits: []process.Exit{{Code: -1, Signal: 15, Stopped: true}, {Code: 1}}}, a, c.conf)
+				if err != nil || strings.Join(again, "") != c.want {
+					t.Errorf("the worker ended %s it heard of the port: %v, %v", when, again, err)
+				}
+				must.Do(t, os.Truncate(filepath.Join(a.Tmp(), "labmesh-suite", "turn.0"), 0))
 			}
 		})
 	}

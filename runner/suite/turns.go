@@ -45,8 +45,9 @@ type turn struct {
 	suspect  bool     // it has printed that a port is in use
 	clashed  bool     // it is to run again, and what it says from here on does not count
 
-	mark   string // a file that says after how many verdicts of the chunk it clashed, for the worker's next life
-	marked *int   // what an earlier life wrote there
+	// For the worker's next life a file is made when it has company. It says after how many verdicts of the chunk it clashed.
+	mark   func(line []byte)
+	marked *int // what an earlier life wrote there
 }
 
 // enter counts t among the programs of a suite, or returns what to wait for before trying again.
@@ -69,7 +70,10 @@ func (ts *Turns) enter(suite string, t *turn) (wait <-chan struct{}) {
 	}
 	t.of, t.crowd, c.running = ts, c, append(c.running, t)
 	for _, one := range c.running {
-		one.company = len(c.running) > 1 || one.company
+		if len(c.running) > 1 && !one.company {
+			one.company = true
+			one.mark(nil)
+		}
 	}
 	return nil
 }
@@ -100,8 +104,11 @@ func (t *turn) crowded() bool {
 // await returns when the program of this name may run, or false when ctx has ended. Its turn is to be ended then.
 // Whoever asks meanwhile to change the chunk's work is refused.
 func (c *chunk) await(ctx context.Context, name string, asked <-chan change) bool {
-	c.turn = &turn{mark: c.file("clashed." + name), searched: [2]int64{c.a.Output.Size(output.Stdout), c.a.Output.Size(output.Stderr)}}
-	if f, err := c.a.OpenShared(c.turn.mark, os.O_RDONLY); err == nil {
+	file := c.file("turn." + name)
+	c.turn = &turn{searched: [2]int64{c.a.Output.Size(output.Stdout), c.a.Output.Size(output.Stderr)}}
+	c.turn.mark = func(line []byte) { _ = c.appendLine(file, line) } // without it, and after a restart, a failure counts
+	if f, err := c.a.OpenShared(file, os.O_RDONLY); err == nil {
+		c.turn.company, c.turn.searched = true, [2]int64{} // where its output begins is not known any more
 		var after int
 		if _, err := fmt.Fscan(f, &after); err == nil {
 			c.turn.marked = &after
@@ -132,7 +139,7 @@ func (c *chunk) portTaken() {
 		return
 	}
 	c.turn.clashed = true
-	_ = c.appendLine(c.turn.mark, fmt.Append(nil, c.verdicts())) // without it, and after a restart, the failure counts
+	c.turn.mark(fmt.Append(nil, c.verdicts()))
 	const text = "a port was in use while several programs of the suite ran on this worker: they take turns, and this one runs again"
 	c.a.Output.Write(output.Stderr, []byte("\n[labmesh: "+text+"]\n"))
 	if !slices.Contains(c.warnings, text) {
