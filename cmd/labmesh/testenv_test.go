@@ -37,8 +37,10 @@ func TestTheEnvironmentHereShapesTheSuite(t *testing.T) {
 	} {
 		var notes strings.Builder
 		a := newApp(strings.NewReader(""), io.Discard, &notes, func(name string) (string, bool) {
-			set, value, _ := strings.Cut(c.here, "=")
-			return value, set == name
+			if set, value, _ := strings.Cut(c.here, "="); set == name {
+				return value, true
+			}
+			return "", false
 		})
 		f, p := &testFlags{}, testPlan{Suite: detect.Suite{Framework: c.framework, Args: []string{"--own"}}}
 		f.env = c.env
