@@ -216,11 +216,16 @@ func ClearTemp(at string) {
 	if err != nil || lerr != nil {
 		return // it is in the data dir, and cleared when the node is started
 	}
-	if to, err := os.Readlink(filepath.Join(dir, tempOf)); err != nil || to != at {
+	to, err := os.Readlink(filepath.Join(dir, tempOf))
+	if err == nil && to != at {
 		return
 	}
+	remove := removeMarkLast
+	if err != nil {
+		remove = os.Remove // only if it is empty: whoever removed the mark was killed then
+	}
 	if lock, err := lockOwn(dir, portable.Exclusive); err == nil {
-		_ = removeMarkLast(dir) // the next node on this machine tries again
+		_ = remove(dir) // the next node on this machine tries again
 		lock.Close()
 	}
 }

@@ -134,6 +134,24 @@ func TestTheMarkOfTemporaryFilesGoesLast(t *testing.T) {
 	}
 }
 
+// TestClearTempEndsARemovalThatLostOnlyTheMark: a keeper may be killed between the mark and the directory.
+func TestClearTempEndsARemovalThatLostOnlyTheMark(t *testing.T) {
+	t.Parallel()
+	for _, holds := range []string{"", "a file of somebody else"} {
+		at := filepath.Join(t.TempDir(), "t")
+		got := must.Get(openTemp(at, t.TempDir(), []string{shortPlace(t)}, nil, func(string) bool { return false }))(t)
+		must.Do(t, got.close())
+		must.Do(t, os.Remove(filepath.Join(got.dir, tempOf)))
+		if holds != "" {
+			must.Do(t, os.WriteFile(filepath.Join(got.dir, holds), nil, 0o600))
+		}
+		ClearTemp(at)
+		if there(got.dir) != (holds != "") {
+			t.Errorf("with %q in it the directory is there: %v", holds, there(got.dir))
+		}
+	}
+}
+
 // TestALinkInPlaceOfTemporaryFilesIsNotFollowed: a program may have put it there.
 func TestALinkInPlaceOfTemporaryFilesIsNotFollowed(t *testing.T) {
 	t.Parallel()
