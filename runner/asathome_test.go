@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/output"
 	"github.com/labmesh/labmesh/runner/suite"
 )
 
@@ -64,6 +65,36 @@ func TestAFailureOfTheSessionCounts(t *testing.T) {
 		c := b.run(t, b.attempt(t, tree, suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_it"), Quarantine: ids("test_a.py::test_it")}))
 		if c.outcome.OK != (bad == 0) || c.result.Errors != bad {
 			t.Errorf("exit code %s: %+v\n%s", status, c.result, c.verdicts())
+		}
+	}
+}
+
+// TestAnInterpreterEndsAsItDoesAlone: a compiled module may crash only as its objects are freed.
+func TestAnInterpreterEndsAsItDoesAlone(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	b := newBed(t)
+	const text = "import os, pickle, socket, unittest\nclass Kept:\n    def __del__(self, end=os._exit): end(4)\n" +
+		"kept = Kept()\nkept.cycle = kept\nclass A(unittest.TestCase):\n    def test_it(self): pickle.dumps(socket.socket.bind)\n"
+	for _, framework := range []suite.Framework{suite.Pytest, suite.Unittest} {
+		c := b.run(t, b.attempt(t, map[string]string{"test_a.py": text}, suite.Config{Framework: framework, Cases: ids("test_a.py::A::test_it")}))
+		if want := "test_a.py::A::test_it passed\n" + string(framework) + ":: error\n"; c.outcome.OK || c.verdicts() != want {
+			t.Errorf("%s%+v, want\n%s", c.verdicts(), c.outcome, want)
+		}
+	}
+}
+
+// TestTheRunnerCausesNoWarning, which a suite may take for an error.
+func TestTheRunnerCausesNoWarning(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	b := newBed(t)
+	const text = "import atexit, unittest, warnings\natexit.register(warnings.simplefilter, 'always', ResourceWarning)\nclass A(unittest.TestCase):\n    def test_it(self): pass\n"
+	for _, framework := range []suite.Framework{suite.Pytest, suite.Unittest} {
+		a := b.attempt(t, map[string]string{"test_a.py": text}, suite.Config{Framework: framework, Cases: ids("test_a.py::A::test_it")})
+		c := b.run(t, a)
+		if said := a.Output.Excerpt(output.Stderr).Text; !c.outcome.OK || strings.Contains(said, "ResourceWarning") {
+			t.Errorf("%s: %+v\n%s", framework, c.outcome, said)
 		}
 	}
 }

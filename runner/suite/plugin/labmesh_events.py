@@ -6,7 +6,6 @@ except that a port was taken.
 """
 import contextlib
 import errno
-import gc
 import json
 import marshal
 import os
@@ -293,6 +292,7 @@ def watch_ports(events: Events) -> bool:
         if port is not None:
             had.add(port or name_of(self)[1])
 
+    bind.__module__ = "socket"  # where pickle looks for it
     sockets.bind = bind
     return True
 
@@ -397,6 +397,11 @@ def load_plan() -> dict:
     return plan
 
 
+def open_stack(plan: dict) -> int:
+    """The file for the stacks of threads, as a descriptor: it stays open to the very end, and a file object would warn of that."""
+    return os.open(plan["stack"], os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o666)
+
+
 def watch(stack, seconds):
     """Have the stacks of all threads written when seconds have passed."""
     if not seconds:
@@ -425,9 +430,3 @@ def dump_on_crash(stack):
         faulthandler.enable(file=stack)
     except Exception:
         pass
-
-
-def leave(code):
-    """Ends the interpreter as sys.exit does, but for a last search for cycles, which takes longer than the rest of it."""
-    gc.freeze()
-    sys.exit(code)

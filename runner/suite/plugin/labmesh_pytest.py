@@ -27,7 +27,7 @@ class Plugin:
         self.helpers = helpers
         self.plan = plan
         self.events = events
-        self.stack = open(plan["stack"], "a", encoding="utf-8")
+        self.stack = helpers.open_stack(plan)
         self.reports = []
         self.phases, self.mark = {}, 0  # seconds of the test at hand, by phase, and when the last of them ended
         self.finished = None  # its name, once a try of it has ended
@@ -609,7 +609,7 @@ def main():
         if os.path.exists(plan["coverage"]):
             free_of_place(plan["coverage"], helpers.here)
     events.write("done", code=code)
-    helpers.leave(code)
+    sys.exit(code)
 
 
 if __name__ == "__main__":  # children that are spawned import this file too

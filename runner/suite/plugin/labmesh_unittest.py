@@ -125,7 +125,7 @@ class Result(unittest.TextTestResult):
     def __init__(self, events, plan, names, opts):
         super().__init__(unittest.TextTestRunner().stream, True, 0)  # it prints nothing, and has what a run of a test's own may use
         self.events, self.plan, self.names = events, plan, names
-        self.stack, self.out = open(plan["stack"], "a", encoding="utf-8"), sys.stderr  # which tests may replace
+        self.stack, self.out = helpers.open_stack(plan), sys.stderr  # which tests may replace
         helpers.dump_on_crash(self.stack)
         self.buffer, self.tb_locals = opts.buffer, opts.locals
         self.fail_fast = opts.failfast or plan.get("fail_fast")
@@ -466,7 +466,7 @@ def main():
             raise
         code = 0 if result.wasSuccessful() else 1
     events.write("done", code=code)
-    helpers.leave(code)
+    sys.exit(code)
 
 
 if __name__ == "__main__":  # children that are spawned import this file too
