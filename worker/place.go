@@ -1,9 +1,15 @@
 package worker
 
 import (
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/labmesh/labmesh"
 )
@@ -25,17 +31,46 @@ func (a Attempt) Place() (path string, leave func()) {
 	if err := os.Mkdir(dir, dirMode); err == nil {
 		_ = os.Chmod(dir, passMode) // so that the tasks' user may pass; where it may not, Go will say so
 	}
-	for _, its := range []func(link string) bool{
-		func(link string) bool { return workBehind(link) == a.Work() }, // since an earlier life of this node
-		func(link string) bool { return os.Symlink(a.Dir, link) == nil },
-	} {
-		for i := range placesMax {
-			if link := filepath.Join(dir, strconv.Itoa(i)); its(link) {
-				return through(link), func() { _ = os.Remove(link) }
-			}
+	held := func(link string) (string, func()) { return through(link), func() { _ = os.Remove(link) } }
+	links, _ := os.ReadDir(dir) // where it cannot be read, none can be made
+	for _, l := range links {
+		if link := filepath.Join(dir, l.Name()); workBehind(link) == a.Work() { // since an earlier life of this node
+			return held(link)
+		}
+	}
+	suffix := included(a.Work())
+	for i := range placesMax {
+		if link := filepath.Join(dir, strconv.Itoa(i)+suffix); os.Symlink(a.Dir, link) == nil {
+			return held(link)
 		}
 	}
 	return a.Work(), func() {}
+}
+
+// includable are the extensions of what C, C++ and assembly include.
+var includable = strings.Fields(".h .hh .hpp .hxx .inc .inl .def .c .cc .cpp .cxx .m .s")
+
+// included is a digest of such files in a tree, for the end of a name; "" where it has none. Go does not notice a change in one
+// outside the directory of a package, and would test what it has compiled for another commit, or for somebody else.
+func included(root string) string {
+	sum, found := sha256.New(), false
+	tree := os.DirFS(root)
+	_ = fs.WalkDir(tree, ".", func(name string, e fs.DirEntry, err error) error { // what cannot be read is not compiled either
+		if err != nil || !e.Type().IsRegular() || !slices.Contains(includable, strings.ToLower(filepath.Ext(name))) {
+			return nil
+		}
+		if f, err := tree.Open(name); err == nil {
+			size, _ := io.Copy(sum, f)
+			f.Close()
+			fmt.Fprintf(sum, "\x00%s\x00%d\x00", name, size)
+			found = true
+		}
+		return nil
+	})
+	if !found {
+		return ""
+	}
+	return fmt.Sprintf("-%.6x", sum.Sum(nil))
 }
 
 // through is the path of the work directory by a link to its attempt's directory. It is no link itself, which

@@ -49,6 +49,30 @@ func TestAttemptsHavePlacesInTurn(t *testing.T) {
 	}
 }
 
+// TestTreesWithOtherHeadersHaveOtherPlaces: else Go takes from its cache what it compiled with the former.
+func TestTreesWithOtherHeadersHaveOtherPlaces(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	attempt := func(name, header string) Attempt {
+		a := Attempt{Dir: filepath.Join(root, name, "1")}
+		must.Do(t, os.MkdirAll(filepath.Join(a.Work(), "include"), 0o700))
+		must.Do(t, os.WriteFile(filepath.Join(a.Work(), "include", "x.h"), []byte(header), 0o600))
+		must.Do(t, os.WriteFile(filepath.Join(a.Work(), "a.go"), []byte(name), 0o600))
+		return a
+	}
+	first, leave := attempt("a", "#define X 1").Place()
+	leave()
+	same, leave := attempt("b", "#define X 1").Place()
+	leave()
+	other, _ := attempt("c", "#define X 2").Place()
+	if same != first || other == first {
+		t.Errorf("after %s the same header has %s, and another %s", first, same, other)
+	}
+	if again, _ := attempt("c", "written by a test").Place(); again != other {
+		t.Errorf("what went on was at %s, and is taken up at %s", other, again)
+	}
+}
+
 func TestAPlaceOfAnOlderNodeIsTakenUp(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
