@@ -46,7 +46,7 @@ var pytestOptions = map[string]pytestOption{
 	"--ignore": {kind: located, value: true}, "--ignore-glob": {kind: located, value: true}, "--deselect": {kind: located, value: true}, "--confcutdir": {kind: located, value: true},
 	"-c": {kind: located, value: true}, "--config-file": {kind: located, value: true}, "--cov-config": {kind: located, value: true},
 
-	"-k": {value: true}, "-m": {value: true}, "-p": {value: true}, "-o": {value: true}, "-W": {value: true}, "-q": {}, "-s": {}, "-l": {},
+	"-k": {value: true}, "-m": {value: true}, "-p": {value: true}, "-o": {value: true}, "-W": {value: true}, "--max-warnings": {value: true}, "-q": {}, "-s": {}, "-l": {},
 	"-r": {kind: ours, value: true}, "-v": {kind: ours}, "--verbose": {kind: ours},
 
 	"--pdb": {refused, false, noTerminal}, "--trace": {refused, false, noTerminal}, "--pdbcls": {refused, true, noTerminal}, "-f": {refused, false, noTerminal}, "--looponfail": {refused, false, noTerminal},
@@ -57,6 +57,9 @@ var pytestOptions = map[string]pytestOption{
 	"--markers": {refused, false, noTests}, "--cache-show": {refused, false, noTests}, "--version": {refused, false, noTests}, "-V": {refused, false, noTests}, "--help": {refused, false, noTests}, "-h": {refused, false, noTests},
 	"--rootdir": {refused, true, "tests are called as seen from the root of what goes to the workers: --bundle names another"},
 }
+
+// distUnits are what the values of --dist keep together. Of a group, most tests are in one file.
+var distUnits = map[string]suite.Unit{"loadfile": suite.File, "loadgroup": suite.File, "loadscope": suite.Class}
 
 // word is an option as it was given, with its value, or anything else.
 type word struct {
@@ -75,10 +78,19 @@ func takeArgs(a *app, f *testFlags, p *testPlan) error {
 	}
 	keep, configured := []string{}, detect.MaxFail(p.Root)
 	f.maxFail = configured
+	dist, warnings := detect.Dist(p.Root), detect.MaxWarnings(p.Root)
 	for _, w := range pytestWords(p.Args) {
 		o := pytestOptions[w.name]
 		if o.value && !w.valued {
 			return usagef("%s: it takes a value", w.name)
+		}
+		switch w.name {
+		case "--dist":
+			dist = w.value
+		case "--max-warnings":
+			warnings = w.value
+		case "-n", "--numprocesses":
+			a.note("labmesh: %s %s is left out: the suite runs on all slots of the workers; --shards %[2]s bounds how many at the same time", w.name, w.value)
 		}
 		switch o.kind {
 		case refused:
@@ -87,8 +99,7 @@ func takeArgs(a *app, f *testFlags, p *testPlan) error {
 			if err := f.takeOption(w); err != nil {
 				return err
 			}
-		case spread:
-			spreads(a, f, w)
+		case spread: // pytest does not get it
 		case located:
 			keep = append(keep, w.name+seam(w.name)+p.FromRoot(w.value))
 		default:
@@ -100,6 +111,11 @@ func takeArgs(a *app, f *testFlags, p *testPlan) error {
 	}
 	if f.failFast = f.failFast || f.maxFail == 1; f.maxFail != 1 && f.maxFail+configured > 0 && max(f.retryFailed, f.retries) == 0 {
 		keep = append(keep, fmt.Sprintf("--maxfail=%d", f.maxFail)) // no part of the suite has more failures than all of it may
+	}
+	f.together = orElse(f.together, string(distUnits[dist]))
+	if most, _ := strconv.Atoi(warnings); most > 0 && f.shards == "" { // pytest refuses what is no number
+		f.shards = "1"
+		a.note("labmesh: pytest is to count warnings up to %d, so the suite runs in one piece; with --shards N each piece may have that many", most)
 	}
 	p.Args = keep
 	return nil
@@ -172,18 +188,6 @@ func (f *testFlags) takeOption(w word) error {
 		}
 	}
 	return nil
-}
-
-// spreads says what stands in for an option of pytest-xdist.
-func spreads(a *app, f *testFlags, w word) {
-	switch {
-	case w.name == "--dist" && (w.value == "loadfile" || w.value == "loadgroup"): // of a group, most are in one file
-		f.together = orElse(f.together, string(suite.File))
-	case w.name == "--dist" && w.value == "loadscope":
-		f.together = orElse(f.together, string(suite.Class))
-	case w.name == "-n" || w.name == "--numprocesses":
-		a.note("labmesh: %s %s is left out: the suite runs on all slots of the workers; --shards %[2]s bounds how many at the same time", w.name, w.value)
-	}
 }
 
 // pytestWords reads arguments as pytest does: -xvs is -x -v -s, and -n4 is -n 4.

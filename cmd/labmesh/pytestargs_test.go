@@ -55,6 +55,28 @@ func TestArgumentsOfPytest(t *testing.T) {
 	}
 }
 
+// TestTheConfigurationOfPytestSaysWhatStaysTogether, unless the command line does.
+func TestTheConfigurationOfPytestSaysWhatStaysTogether(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ file, text, args, together, shards string }{
+		{"pytest.ini", "[pytest]\naddopts = -n 2 --dist loadfile\n", "", "file", ""},
+		{"setup.cfg", "[tool:pytest]\naddopts =\n  -q\n  --dist=loadscope\n", "", "class", ""},
+		{"pyproject.toml", "[tool.pytest]\naddopts = [\n  '--dist', 'loadgroup',\n]\n", "", "file", ""},
+		{"pytest.ini", "[pytest]\naddopts = --dist loadfile\n", "--dist load", "", ""},
+		{"pytest.ini", "[pytest]\nmax_warnings = 30\n", "", "", "1"},
+		{"pytest.toml", "[pytest]\naddopts = ['--max-warnings=3']\n", "", "", "1"},
+		{"pytest.ini", "[pytest]\n", "--max-warnings 3", "", "1"},
+		{"pytest.ini", "[pytest]\nmax_warnings = 30\n", "--max-warnings=0", "", ""}, // each piece can tell
+	} {
+		root := t.TempDir()
+		must.Do(t, os.WriteFile(filepath.Join(root, c.file), []byte(c.text), 0o600))
+		f, p := &testFlags{}, testPlan{Suite: detect.Suite{Framework: suiterun.Pytest, Root: root, Args: strings.Fields(c.args)}}
+		if err := takeArgs(&app{out: io.Discard, err: io.Discard}, f, &p); err != nil || f.together != c.together || f.shards != c.shards {
+			t.Errorf("%+v: --together %q, --shards %q, %v", c, f.together, f.shards, err)
+		}
+	}
+}
+
 func TestArgumentsOfUnittest(t *testing.T) {
 	t.Parallel()
 	f, p := &testFlags{}, testPlan{Suite: detect.Suite{Framework: suiterun.Unittest, Args: strings.Fields("-fb --durations 3 -p check*.py")}}

@@ -18,8 +18,11 @@ var pytestConfigs = []struct{ name, sign string }{
 }
 
 var (
-	addoptsSetting = regexp.MustCompile(`(?m)^\s*addopts\s*=\s*(\[[^\]]*\]|.*(\n[ \t]+.*)*)`)
-	stopSetting    = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?(?:(-x|--exitfirst)|--maxfail[=\s"',]+(\d+))(?:[\s"',\]]|$)`)
+	addoptsSetting  = regexp.MustCompile(`(?m)^\s*addopts\s*=\s*(\[[^\]]*\]|.*(\n[ \t]+.*)*)`)
+	stopSetting     = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?(?:(-x|--exitfirst)|--maxfail[=\s"',]+(\d+))(?:[\s"',\]]|$)`)
+	distSetting     = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?--dist[=\s"',]+(\w+)`)
+	warningsOption  = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?--max-warnings[=\s"',]+(\d+)`)
+	warningsSetting = regexp.MustCompile(`(?m)^\s*max_warnings\s*=\s*["']?(\d+)`)
 )
 
 // Tests that pytest sees and unittest does not.
@@ -58,10 +61,29 @@ func MaxFail(dir string) int {
 	return n
 }
 
+// Dist is how the configuration of pytest in a directory has pytest-xdist share out tests, as loadfile; "" where it does not say.
+func Dist(dir string) string {
+	if m := distSetting.FindSubmatch(Addopts(dir)); m != nil {
+		return string(m[1])
+	}
+	return ""
+}
+
+// MaxWarnings is how many warnings the configuration of pytest in a directory lets a run have; "" where it does not say.
+func MaxWarnings(dir string) string {
+	if m := warningsOption.FindSubmatch(Addopts(dir)); m != nil {
+		return string(m[1])
+	}
+	return string(configured(dir, warningsSetting))
+}
+
 // Addopts are the arguments that the configuration of pytest in a directory adds, as they are written there.
-func Addopts(dir string) []byte {
+func Addopts(dir string) []byte { return configured(dir, addoptsSetting) }
+
+// configured is the first group of a setting in the configuration of pytest in a directory.
+func configured(dir string, setting *regexp.Regexp) []byte {
 	for _, config := range pytestConfigs {
-		if m := addoptsSetting.FindSubmatch(head(filepath.Join(dir, config.name))); m != nil && config.name != "conftest.py" {
+		if m := setting.FindSubmatch(head(filepath.Join(dir, config.name))); m != nil && config.name != "conftest.py" {
 			return m[1]
 		}
 	}
