@@ -55,6 +55,34 @@ func TestWhatATestDependsOnRunsBeforeIt(t *testing.T) {
 	}
 }
 
+// documents collects lines of Python that share their names, as Sybil does with the examples of a document.
+const documents = `
+import pytest
+class SybilItem(pytest.Item):
+    def runtest(self): exec(self.line, self.parent.names)
+class Document(pytest.File):
+    def collect(self):
+        self.names = {}
+        for n, line in enumerate(self.path.read_text().splitlines()):
+            item = SybilItem.from_parent(self, name="line%d" % n)
+            item.line = line
+            yield item
+def pytest_collect_file(file_path, parent):
+    if file_path.suffix == ".rst": return Document.from_parent(parent, path=file_path)
+`
+
+// TestAnExampleGoesOnFromThoseBeforeIt, each of which runs once in its interpreter.
+func TestAnExampleGoesOnFromThoseBeforeIt(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const text = "x = 1\nx *= 3\nx += 1; assert x == 4\nx *= 2\nassert x == 8\n"
+	c := runChunk(t, map[string]string{"conftest.py": documents, "a.rst": text, "b.rst": text},
+		suite.Config{Framework: suite.Pytest, Paths: []string{"."}, Cases: ids("a.rst::line2 a.rst::line4 b.rst::line4")})
+	if got, want := c.verdicts(), "a.rst::line2 passed\na.rst::line4 passed\nb.rst::line4 passed\n"; got != want {
+		t.Errorf("%s%+v, want\n%s", got, c.outcome, want)
+	}
+}
+
 // TestAFailureOfTheSessionCounts, also where all tests that failed are in quarantine.
 func TestAFailureOfTheSessionCounts(t *testing.T) {
 	t.Parallel()

@@ -1,8 +1,11 @@
 """Runs what tests depend on before them, where another interpreter may have run it.
 
 pytest-dependency skips a test unless what it depends on has passed in the same interpreter. So that comes first here too,
-and without a verdict of its own: it has that where it is run for its own sake.
+and without a verdict of its own: it has that where it is run for its own sake. The same goes for the examples of a
+document, each of which goes on from those before it.
 """
+
+EXAMPLES = ("SybilItem", "IPyNbCell")  # as Sybil and nbval call their tests
 
 
 class Needs:
@@ -13,9 +16,14 @@ class Needs:
             self.manager = getattr(plugin, "DependencyManager", None)
             self.asks = getattr(plugin, "depends", None)  # a function by which tests depend on others as they run
         self.places, self.named, self.ran = {}, {}, set()
+        self.follows = {}  # of each example, the one before it in its document
 
     def know(self, items):
         """Takes all tests that were collected, in their order."""
+        last = {}
+        for item in items:
+            if type(item).__name__ in EXAMPLES:
+                self.follows[item], last[item.parent] = last.get(item.parent), item
         if self.manager is None or not any(item.get_closest_marker("dependency") for item in items):
             self.manager = None
             return
@@ -30,12 +38,22 @@ class Needs:
 
     def before(self, item):
         """The tests that are to run before one, in their order, but for those that have."""
+        if item in self.follows:
+            return self._examples_before(item)
         if self.manager is None:
             return []
         found = set()
         self._find(item, found)
         self.ran.update(found, [item])
         return sorted(found, key=self.places.get)
+
+    def _examples_before(self, item: object) -> list:
+        found, one = [], self.follows[item]
+        while one is not None and one not in self.ran:
+            found.append(one)
+            one = self.follows[one]
+        self.ran.update(found, [item])
+        return found[::-1]
 
     def _find(self, item, found):
         marker = item.get_closest_marker("dependency")
