@@ -15,7 +15,6 @@ import (
 	"strings"
 
 	"github.com/labmesh/labmesh/client"
-	"github.com/labmesh/labmesh/cmd/labmesh/detect"
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
 
@@ -40,7 +39,7 @@ type pyAsked struct {
 
 // covers reports whether pytest is known to measure what tests cover. Workers know better: they read all of its configuration.
 func (p *testPlan) covers() bool {
-	return slices.ContainsFunc(p.Args, func(arg string) bool { return strings.HasPrefix(arg, "--cov") }) || bytes.Contains(detect.Addopts(p.Root), []byte("--cov"))
+	return slices.ContainsFunc(p.Args, func(arg string) bool { return strings.HasPrefix(arg, "--cov") }) || p.settings.Covers
 }
 
 // pythonCoverage merges what the interpreters of a suite covered, and writes the reports where pytest would have. It

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/labmesh/labmesh/cmd/labmesh/detect"
 	"github.com/labmesh/labmesh/suite"
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
@@ -46,7 +45,7 @@ var pytestOptions = map[string]pytestOption{
 	"--ignore": {kind: located, value: true}, "--ignore-glob": {kind: located, value: true}, "--deselect": {kind: located, value: true}, "--confcutdir": {kind: located, value: true},
 	"-c": {kind: located, value: true}, "--config-file": {kind: located, value: true}, "--cov-config": {kind: located, value: true},
 
-	"-k": {value: true}, "-m": {value: true}, "-p": {value: true}, "-o": {value: true}, "-W": {value: true}, "--max-warnings": {value: true}, "-q": {}, "-s": {}, "-l": {},
+	"-k": {value: true}, "-m": {value: true}, "-p": {value: true}, "-o": {value: true}, "--override-ini": {value: true}, "-W": {value: true}, "--max-warnings": {value: true}, "-q": {}, "-s": {}, "-l": {},
 	"-r": {kind: ours, value: true}, "-v": {kind: ours}, "--verbose": {kind: ours},
 
 	"--pdb": {refused, false, noTerminal}, "--trace": {refused, false, noTerminal}, "--pdbcls": {refused, true, noTerminal}, "-f": {refused, false, noTerminal}, "--looponfail": {refused, false, noTerminal},
@@ -76,9 +75,10 @@ func takeArgs(a *app, f *testFlags, p *testPlan) error {
 	if p.Framework != suiterun.Pytest {
 		return nil
 	}
-	keep, configured := []string{}, detect.MaxFail(p.Root)
+	p.readSettings()
+	keep, configured := []string{}, p.settings.MaxFail
 	f.maxFail = configured
-	dist, warnings := detect.Dist(p.Root), detect.MaxWarnings(p.Root)
+	dist, warnings := p.settings.Dist, p.settings.MaxWarnings
 	for _, w := range pytestWords(p.Args) {
 		o := pytestOptions[w.name]
 		if o.value && !w.valued {
@@ -119,6 +119,21 @@ func takeArgs(a *app, f *testFlags, p *testPlan) error {
 	}
 	p.Args = keep
 	return nil
+}
+
+// readSettings reads the configuration of pytest that its arguments name, or that it finds.
+func (p *testPlan) readSettings() {
+	var file string
+	var overrides []string
+	for _, w := range pytestWords(p.Args) {
+		switch w.name {
+		case "-c", "--config-file":
+			file = p.FromRoot(w.value)
+		case "-o", "--override-ini":
+			overrides = append(overrides, w.value)
+		}
+	}
+	p.settings = p.Settings(file, overrides)
 }
 
 // unittestArgs is takeArgs for unittest.

@@ -226,7 +226,8 @@ func suiteConfig(a *app, f *testFlags, p testPlan) (cfg suiterun.Config, err err
 // testPlan is what `labmesh test` runs.
 type testPlan struct {
 	detect.Suite
-	part bool // only one of several parts of the suite is run here
+	part     bool            // only one of several parts of the suite is run here
+	settings detect.Settings // of pytest
 }
 
 // plan finds out what is to be run, and how.

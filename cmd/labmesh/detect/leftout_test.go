@@ -36,8 +36,8 @@ func TestEachFileThatSetsPytestUpCounts(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"pytest.toml", ".pytest.toml", ".pytest.ini"} {
 		dir := tree(t, map[string]string{".git/HEAD": "", name: "[pytest]\naddopts = [\"-x\"]\n", "tests/test_u.py": unittestFile})
-		if p, err := Find(Ask{Words: []string{dir + "/tests"}}); err != nil || p.Framework != suiterun.Pytest || MaxFail(dir) != 1 {
-			t.Errorf("%s: %s, %v, and it stops after %d failures", name, p.Framework, err, MaxFail(dir))
+		if p, err := Find(Ask{Words: []string{dir + "/tests"}}); err != nil || p.Framework != suiterun.Pytest || p.Settings("", nil).MaxFail != 1 {
+			t.Errorf("%s: %s, %v, %+v", name, p.Framework, err, p.Settings("", nil))
 		}
 	}
 }

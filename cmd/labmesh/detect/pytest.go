@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 
 	suiterun "github.com/labmesh/labmesh/suite/run"
@@ -16,14 +15,6 @@ var pytestConfigs = []struct{ name, sign string }{
 	{"pytest.toml", ""}, {".pytest.toml", ""}, {"pytest.ini", ""}, {".pytest.ini", ""},
 	{"pyproject.toml", "[tool.pytest"}, {"tox.ini", "[pytest]"}, {"setup.cfg", "[tool:pytest]"}, {"conftest.py", ""},
 }
-
-var (
-	addoptsSetting  = regexp.MustCompile(`(?m)^\s*addopts\s*=\s*(\[[^\]]*\]|.*(\n[ \t]+.*)*)`)
-	stopSetting     = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?(?:(-x|--exitfirst)|--maxfail[=\s"',]+(\d+))(?:[\s"',\]]|$)`)
-	distSetting     = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?--dist[=\s"',]+(\w+)`)
-	warningsOption  = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?--max-warnings[=\s"',]+(\d+)`)
-	warningsSetting = regexp.MustCompile(`(?m)^\s*max_warnings\s*=\s*["']?(\d+)`)
-)
 
 // Tests that pytest sees and unittest does not.
 var (
@@ -48,46 +39,10 @@ func ownBase(dir string, text []byte) bool {
 	return false
 }
 
-// MaxFail is how many failures the configuration of pytest in a directory lets a run have, 0 for any number. The last option counts.
-func MaxFail(dir string) int {
-	stop := stopSetting.FindSubmatch(Addopts(dir))
-	if stop == nil {
-		return 0
-	}
-	if len(stop[1]) > 0 {
-		return 1
-	}
-	n, _ := strconv.Atoi(string(stop[2])) // they are digits, and more than fit mean any number
-	return n
-}
-
-// Dist is how the configuration of pytest in a directory has pytest-xdist share out tests, as loadfile; "" where it does not say.
-func Dist(dir string) string {
-	if m := distSetting.FindSubmatch(Addopts(dir)); m != nil {
-		return string(m[1])
-	}
-	return ""
-}
-
-// MaxWarnings is how many warnings the configuration of pytest in a directory lets a run have; "" where it does not say.
-func MaxWarnings(dir string) string {
-	if m := warningsOption.FindSubmatch(Addopts(dir)); m != nil {
-		return string(m[1])
-	}
-	return string(configured(dir, warningsSetting))
-}
-
-// Addopts are the arguments that the configuration of pytest in a directory adds, as they are written there.
-func Addopts(dir string) []byte { return configured(dir, addoptsSetting) }
-
-// configured is the first group of a setting in the configuration of pytest in a directory.
-func configured(dir string, setting *regexp.Regexp) []byte {
-	for _, config := range pytestConfigs {
-		if m := setting.FindSubmatch(head(filepath.Join(dir, config.name))); m != nil && config.name != "conftest.py" {
-			return m[1]
-		}
-	}
-	return nil
+// holds reports whether a file is there, and has a text in it.
+func holds(path, sign string) bool {
+	_, err := os.Stat(path)
+	return err == nil && bytes.Contains(head(path), []byte(sign))
 }
 
 // ConfigAbove is the file that sets pytest up here and lies above what goes to the workers, as seen from that; "" where there is none.
@@ -98,8 +53,7 @@ func (p *Suite) ConfigAbove() string {
 	}
 	for dir, up := p.Root, ""; ; dir, up = filepath.Dir(dir), up+"../" {
 		for _, config := range pytestConfigs {
-			path := filepath.Join(dir, config.name)
-			if _, err := os.Stat(path); err != nil || !bytes.Contains(head(path), []byte(config.sign)) {
+			if !holds(filepath.Join(dir, config.name), config.sign) {
 				continue
 			}
 			if up != "" {

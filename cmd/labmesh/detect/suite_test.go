@@ -215,8 +215,36 @@ func TestPytestIsConfiguredToStop(t *testing.T) {
 		"[pytest]\naddopts = -ra -x\n": 1, "[pytest]\naddopts =\n    -q\n    --maxfail=4\n": 4, "[pytest]\naddopts = -q --maxfail 5": 5, "[pytest]\naddopts = -x --maxfail=3 -q": 3, "[pytest]\naddopts = ['--maxfail=3', '-x']": 1, "[pytest]\naddopts = --no-x\nother = -x\n": 0, "": 0, "[pytest]\naddopts = --maxfail=0": 0,
 	} {
 		must.Do(t, os.WriteFile(filepath.Join(root, "pytest.ini"), []byte(text), 0o600))
-		if got := MaxFail(root); got != want {
+		if got := (&Suite{Root: root}).Settings("", nil).MaxFail; got != want {
 			t.Errorf("%q: %d, want %d", text, got, want)
+		}
+	}
+}
+
+// TestSettingsAreThoseThatPytestTakes: of one file, and without its comments.
+func TestSettingsAreThoseThatPytestTakes(t *testing.T) {
+	t.Parallel()
+	root := tree(t, map[string]string{
+		"pytest.ini":       "[pytest]\naddopts = -q\n  # -x\n# max_warnings = 1\n  --cov=m\n",
+		"tox.ini":          "[pytest]\naddopts = -x\n",
+		"a/pyproject.toml": "[tool.pytest]\naddopts = [\n  '--dist=loadfile',  # and not '-x' [yet]\n  '--max-warnings=2',\n]\n",
+		"ab/setup.cfg":     "[metadata]\n",
+		"c/pytest.toml":    "[pytest]\naddopts = \"\"\"\n--maxfail=2\n\"\"\"\n",
+	})
+	for _, c := range []struct {
+		paths, file, override string
+		want                  Settings
+	}{
+		{".", "", "", Settings{Covers: true}},
+		{"a/t/test_a.py::test_it[/] a/u", "", "", Settings{Dist: "loadfile", MaxWarnings: "2"}},
+		{"a ab", "", "", Settings{Covers: true}},
+		{"ab", "", "", Settings{Covers: true}},
+		{"c", "", "", Settings{MaxFail: 2}},
+		{"a", "tox.ini", "", Settings{MaxFail: 1}},
+		{".", "tox.ini", "addopts= max_warnings=7", Settings{MaxWarnings: "7"}},
+	} {
+		if got := (&Suite{Root: root, Paths: strings.Fields(c.paths)}).Settings(c.file, strings.Fields(c.override)); got != c.want {
+			t.Errorf("%+v: %+v", c, got)
 		}
 	}
 }

@@ -1,0 +1,89 @@
+package detect
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// Settings are what the configuration of pytest says of a whole suite. The zero value says nothing.
+type Settings struct {
+	MaxFail     int    // failures that a run may have, 0 for any number
+	MaxWarnings string // warnings that it may have; "" for any number
+	Dist        string // how pytest-xdist shares out tests, as loadfile
+	Covers      bool   // pytest-cov measures
+}
+
+var (
+	comment         = regexp.MustCompile(`(?m)^[ \t]*[#;].*\n?|[ \t]#.*`)
+	addoptsSetting  = regexp.MustCompile(`(?m)^\s*addopts\s*=\s*(\[[^\]]*\]|(?s:""".*?"""|'''.*?''')|.*(\n[ \t]+.*)*)`)
+	warningsSetting = regexp.MustCompile(`(?m)^\s*max_warnings\s*=\s*["']?(\d+)`)
+
+	// Of each option the last counts.
+	stopOption     = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?(-x|--exitfirst|--maxfail[=\s"',]+\d+)(?:[\s"',\]]|$)`)
+	distOption     = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?--dist[=\s"',]+(\w+)`)
+	warningsOption = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?--max-warnings[=\s"',]+(\d+)`)
+)
+
+// Settings reads the file that pytest takes for the suite: the given one, as seen from the root, or else the one that it finds.
+// Overrides are NAME=VALUE, as after -o.
+func (p *Suite) Settings(file string, overrides []string) (s Settings) {
+	switch {
+	case file == "":
+		file = p.configFile()
+	case !filepath.IsAbs(file):
+		file = filepath.Join(p.Root, file)
+	}
+	text := comment.ReplaceAllString(string(head(file)), "")
+	addopts, warnings := group(addoptsSetting, text), group(warningsSetting, text)
+	for _, one := range overrides {
+		switch name, value, _ := strings.Cut(one, "="); name {
+		case "addopts":
+			addopts = value
+		case "max_warnings":
+			warnings = value
+		}
+	}
+	if stop := group(stopOption, addopts); strings.HasPrefix(stop, "--maxfail") {
+		s.MaxFail, _ = strconv.Atoi(stop[strings.IndexAny(stop, "0123456789"):]) // more than fit mean any number
+	} else if stop != "" {
+		s.MaxFail = 1
+	}
+	s.MaxWarnings = cmp.Or(group(warningsOption, addopts), warnings)
+	s.Dist, s.Covers = group(distOption, addopts), strings.Contains(addopts, "--cov")
+	return s
+}
+
+// group is the first group of a pattern in a text, "" where it does not match.
+func group(pattern *regexp.Regexp, text string) string {
+	if m := pattern.FindStringSubmatch(text); m != nil {
+		return m[1]
+	}
+	return ""
+}
+
+// configFile is the first file that sets pytest up, from the directory that holds all paths up to the root; "" where there is none.
+func (p *Suite) configFile() string {
+	dir := "."
+	for i, path := range p.Paths {
+		if path, _, _ = strings.Cut(path, "::"); i == 0 {
+			dir = filepath.Clean(path)
+		}
+		for dir != "." && dir != filepath.Dir(dir) && !strings.HasPrefix(filepath.Clean(path)+string(os.PathSeparator), dir+string(os.PathSeparator)) {
+			dir = filepath.Dir(dir)
+		}
+	}
+	for ; ; dir = filepath.Dir(dir) {
+		for _, config := range pytestConfigs {
+			if path := filepath.Join(p.Root, dir, config.name); config.name != "conftest.py" && holds(path, config.sign) {
+				return path
+			}
+		}
+		if dir == filepath.Dir(dir) {
+			return ""
+		}
+	}
+}
