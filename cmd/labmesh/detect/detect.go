@@ -16,7 +16,8 @@ import (
 
 // Limits on looking at what is to be tested.
 const (
-	testFilesLooked = 2000    // in directories, to tell the framework
+	testFilesLooked = 2000    // that may have tests, to tell the framework
+	entriesLooked   = 200_000 // of directories, for these
 	testHeadBytes   = 1 << 20 // of a Python file
 )
 
@@ -87,10 +88,16 @@ func hasGoFiles(dir string) bool {
 func detectDir(t target) (suiterun.Framework, error) {
 	golang, python, plainTests := false, false, false
 	own, configured := pytestConfigured(t.abs)
+	looked := 0
 	for file := range testFiles(t.abs) {
+		looked++
+		far := looked > testFilesLooked // tests of another language there are taken for somebody else's
+		if far && golang {
+			break
+		}
 		switch name := filepath.Base(file); {
 		case strings.HasSuffix(name, "_test.go"):
-			golang = true
+			golang = golang || !far || !python
 		case isPythonTest(name) || own.holds(name):
 			python = true
 			plainTests = plainTests || looksLikePytest(file) || !strings.HasPrefix(name, "test") // unittest takes test*.py
@@ -115,7 +122,7 @@ func detectDir(t target) (suiterun.Framework, error) {
 // them. Links to directories are followed, as pytest does.
 func testFiles(dir string) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		looked, seen := 0, map[string]bool{}
+		looked, tests, seen := 0, 0, map[string]bool{}
 		for dirs := []string{dir}; len(dirs) > 0; dirs = dirs[1:] {
 			resolved, err := filepath.EvalSymlinks(dirs[0])
 			if err != nil || seen[resolved] {
@@ -125,11 +132,14 @@ func testFiles(dir string) iter.Seq[string] {
 			list, _ := os.ReadDir(resolved) // what cannot be read is not looked at
 			for _, d := range list {
 				file, name := filepath.Join(dirs[0], d.Name()), d.Name()
-				if looked++; looked > testFilesLooked {
+				if strings.Contains(name, "test") && (strings.HasSuffix(name, ".py") || strings.HasSuffix(name, ".go")) {
+					tests++
+				}
+				if looked++; looked > entriesLooked || tests > testFilesLooked {
 					return
 				}
 				if d.IsDir() || d.Type() == fs.ModeSymlink && isDir(file) {
-					if !strings.HasPrefix(name, ".") && !slices.Contains([]string{"node_modules", "testdata", "__pycache__"}, name) {
+					if !strings.HasPrefix(name, ".") && !slices.Contains([]string{"node_modules", "testdata", "__pycache__"}, name) && !isEnvironment(file) {
 						dirs = append(dirs, file)
 					}
 				} else if !yield(file) {
@@ -138,6 +148,11 @@ func testFiles(dir string) iter.Seq[string] {
 			}
 		}
 	}
+}
+
+// isEnvironment reports whether a directory is a virtual environment, or one of conda: its tests are those of others.
+func isEnvironment(dir string) bool {
+	return holds(filepath.Join(dir, "pyvenv.cfg"), "") || isDir(filepath.Join(dir, "conda-meta"))
 }
 
 func isDir(path string) bool {
@@ -185,12 +200,6 @@ func detectPython(t target) suiterun.Framework {
 
 // unittestPattern is an argument of unittest that names its files: what pytest has after -p is a module.
 var unittestPattern = regexp.MustCompile(`(^| )(-p ?|--pattern[ =])\S*\.py( |$)`)
-
-// looksLikePytest reports whether a Python file has tests that unittest would not see.
-func looksLikePytest(path string) bool {
-	text, name := head(path), filepath.Base(path)
-	return name == "conftest.py" || pytestSign.Match(text) || pytestClass.Match(text) || isPythonTest(name) && (testFunction.Match(text) || ownBase(filepath.Dir(path), text))
-}
 
 func head(path string) []byte {
 	f, err := os.Open(path)

@@ -1,6 +1,7 @@
 package detect
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 
@@ -28,6 +29,35 @@ func TestTestsThatStayHereAreFound(t *testing.T) {
 		p := Suite{Framework: c.framework, Root: root, Paths: []string{c.path}}
 		if got := strings.Join(p.TestsAmong(leftOut, 4), " "); got != c.want {
 			t.Errorf("%s %s: %q, want %q", c.framework, c.path, got, c.want)
+		}
+	}
+}
+
+// TestNoTestIsLeftToUnittestThatItWouldNotSee: the suite would pass without it.
+func TestNoTestIsLeftToUnittestThatItWouldNotSee(t *testing.T) {
+	t.Parallel()
+	const method, derived = "    def test_it(self): pass\n", "from helpers.base import (\n    Other,\n    Base,\n)\nclass TestIt(Base):\n"
+	crowded := map[string]string{"tests/unit/test_p.py": "def test_it(): pass\n", "tests/vendor/a_test.go": goFile}
+	for i := range testFilesLooked + 1 {
+		crowded["tests/data/"+strconv.Itoa(i)] = ""
+	}
+	for name, c := range map[string]struct {
+		files map[string]string
+		want  suiterun.Framework
+	}{
+		"behind much data":   {crowded, suiterun.Pytest},
+		"a byte-order mark":  {map[string]string{"tests/test_p.py": "\ufeffdef test_it(): pass\n"}, suiterun.Pytest},
+		"a comment":          {map[string]string{"tests/test_p.py": "class TestIt:\n# of old\n" + method}, suiterun.Pytest},
+		"a docstring":        {map[string]string{"tests/test_p.py": "class TestIt:\n    '''Of\nold'''\n" + method}, suiterun.Pytest},
+		"an abstract base":   {map[string]string{"tests/test_p.py": "class TestIt(abc.ABC):\n" + method}, suiterun.Pytest},
+		"all of a module":    {map[string]string{"tests/test_p.py": "from .shared import *\n", "tests/shared.py": "def test_it(): pass\n"}, suiterun.Pytest},
+		"a base elsewhere":   {map[string]string{"tests/test_p.py": derived + method, "helpers/base.py": "class Base: pass\n"}, suiterun.Pytest},
+		"a base of unittest": {map[string]string{"tests/test_p.py": derived + method, "helpers/base.py": "class Other: pass\nclass Base(Case): pass\n"}, suiterun.Unittest},
+		"an environment":     {map[string]string{"tests/env/pyvenv.cfg": "", "tests/env/lib/test_p.py": pytestFile, "tests/env/a_test.go": goFile}, suiterun.Unittest},
+	} {
+		c.files[".git/HEAD"], c.files["tests/test_u.py"] = "", unittestFile
+		if p, err := Find(Ask{Words: []string{tree(t, c.files) + "/tests"}}); err != nil || p.Framework != c.want {
+			t.Errorf("%s: %s, %v; want %s", name, p.Framework, err, c.want)
 		}
 	}
 }

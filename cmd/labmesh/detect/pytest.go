@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	suiterun "github.com/labmesh/labmesh/suite/run"
@@ -14,29 +13,6 @@ import (
 var pytestConfigs = []struct{ name, sign string }{
 	{"pytest.toml", ""}, {".pytest.toml", ""}, {"pytest.ini", ""}, {".pytest.ini", ""},
 	{"pyproject.toml", "[tool.pytest"}, {"tox.ini", "[pytest]"}, {"setup.cfg", "[tool:pytest]"}, {"conftest.py", ""},
-}
-
-// Tests that pytest sees and unittest does not.
-var (
-	pytestSign   = regexp.MustCompile(`(?m)^(import pytest\b|from pytest\b|(async )?def test|@pytest\.)`)
-	pytestClass  = regexp.MustCompile(`(?m)^class Test\w*\s*(\(\s*(object)?\s*\)\s*)?:.*\n([ \t]+.*\n|[ \t\r]*\n)*?[ \t]+(async )?def test`) // without a base
-	testFunction = regexp.MustCompile(`(?m)^test\w*\s*=|^(if|try|else|for|with)\b.*:\s*\n([ \t]+.*\n|[ \t\r]*\n)*?[ \t]+(async )?def test\w*\(\s*([^s\s]|s[^e])`)
-	derivedClass = regexp.MustCompile(`(?m)^class Test\w*\s*\(\s*([\w.]+)\s*\)\s*:`)
-)
-
-// ownBase reports whether a class of tests has a base that is defined beside it, in a file that does not know unittest.
-func ownBase(dir string, text []byte) bool {
-	files, _ := filepath.Glob(filepath.Join(dir, "*.py")) // a bad pattern finds none
-	for _, class := range derivedClass.FindAllSubmatch(text, -1) {
-		name := string(class[1][bytes.LastIndexByte(class[1], '.')+1:])
-		defined := regexp.MustCompile(`(?m)^class ` + name + `\s*[(:]`)
-		for _, file := range files[:min(len(files), testFilesLooked)] {
-			if other := head(file); defined.Match(other) && !bytes.Contains(other, []byte("unittest")) && !bytes.Contains(other, []byte("TestCase")) {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // holds reports whether a file is there, and has a text in it.
