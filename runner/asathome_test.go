@@ -83,6 +83,17 @@ func TestAnExampleGoesOnFromThoseBeforeIt(t *testing.T) {
 	}
 }
 
+// TestPathsAreNoOptionsOfPytest, however they begin.
+func TestPathsAreNoOptionsOfPytest(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const text = "def test_it(): pass\n"
+	c := runChunk(t, map[string]string{"-x/test_a.py": text, "@y/test_b.py": text}, suite.Config{Framework: suite.Pytest, Share: &suite.Share{Parts: 1}, Paths: ids("-x @y")})
+	if got, want := c.verdicts(), "-x/test_a.py::test_it passed\n@y/test_b.py::test_it passed\n"; got != want {
+		t.Errorf("%s%+v, want\n%s", got, c.outcome, want)
+	}
+}
+
 // TestAFailureOfTheSessionCounts, also where all tests that failed are in quarantine.
 func TestAFailureOfTheSessionCounts(t *testing.T) {
 	t.Parallel()

@@ -592,7 +592,7 @@ def main():
     bound_capture()
     helpers.keep_compiled(plan)
     keep_rewritten(pytest, helpers, plan)
-    paths = helpers.paths_of(plan, events)
+    paths = ["./" + path if path.startswith(("-", "@")) else path for path in helpers.paths_of(plan, events)]  # else they are options
     args = ["-o", "cache_dir=" + plan["cache"], "--color=no", "--continue-on-collection-errors"] + configuration(plan, paths)
     if plan.get("collect"):
         args += ["--collect-only", "-qq"]
