@@ -38,14 +38,17 @@ var packaged = regexp.MustCompile(`(?m)^\[(project|build-system|tool\.poetry|too
 
 // editable prints what an interpreter finds packages in: entries of its path, and those that finders of editable installs know.
 const editable = `import os, sys
-print(*sys.path[1:], sep="\n")
+print(*sys.path, sep="\n")
 for f in sys.meta_path:
     known = getattr(sys.modules.get(getattr(f, "__module__", "")), "MAPPING", None)
     if isinstance(known, dict):
         print(*(os.path.dirname(at) for name, at in known.items() if os.path.basename(at) == name), sep="\n")
 `
 
-// Sources are directories below the root of a suite, as seen from there, in which Python finds packages here, or would once the
+// ofPython matches the directories of an interpreter or a virtual environment, which may lie in a project.
+var ofPython = regexp.MustCompile(`(^|/)lib(64)?/(python|pypy)\d`)
+
+// Sources are directories and archives in the root of a suite, as seen from there, in which Python finds packages here, or would once the
 // project were installed. Workers have it installed nowhere. Built are packages of such directories that do not count: here they are
 // installed with compiled modules, which their sources lack.
 func (p *Suite) Sources(ctx context.Context) (dirs, built []string) {
@@ -53,21 +56,23 @@ func (p *Suite) Sources(ctx context.Context) (dirs, built []string) {
 		return nil, nil
 	}
 	add := func(dir string) {
-		if rel, err := filepath.Rel(p.Root, dir); err == nil && rel != "." && filepath.IsLocal(rel) && !strings.ContainsRune(rel, filepath.ListSeparator) && isDir(dir) {
-			if rel = filepath.ToSlash(rel); !slices.Contains(dirs, rel) {
+		if rel, err := filepath.Rel(p.Root, dir); err == nil && filepath.IsLocal(rel) && !strings.ContainsRune(rel, filepath.ListSeparator) && holds(dir, "") {
+			if rel = filepath.ToSlash(rel); !ofPython.MatchString(rel) && !slices.Contains(dirs, rel) {
 				dirs = append(dirs, rel)
 			}
 		}
 	}
-	own, installed := pythonFinds(ctx)
-	for _, dir := range own {
+	seen := pythonFinds(ctx)
+	for _, dir := range seen {
 		add(dir)
 	}
-	seen := own
+	installed := slices.DeleteFunc(slices.Clone(seen), func(dir string) bool {
+		return filepath.Base(dir) != "site-packages" && filepath.Base(dir) != "dist-packages"
+	})
 	for _, t := range p.Paths {
 		at, _, _ := strings.Cut(t, "::")
 		for _, dir := range sourcesOf(p.Root, at) {
-			if slices.Contains(seen, dir) {
+			if dir == p.Root || slices.Contains(seen, dir) {
 				continue
 			}
 			seen = append(seen, dir)
@@ -107,24 +112,20 @@ func hasCompiled(dir string) (found bool) {
 	return found
 }
 
-// pythonFinds are the directories in which the interpreter here finds packages: those that installers fill, and others.
-func pythonFinds(ctx context.Context) (own, installed []string) {
+// pythonFinds are the directories in which the interpreter here finds packages.
+func pythonFinds(ctx context.Context) (dirs []string) {
 	ctx, cancel := context.WithTimeout(ctx, pythonPatience)
 	defer cancel()
 	out, err := osexec.CommandContext(ctx, "python3", "-c", editable).Output()
 	if err != nil {
-		return nil, nil // there is none here, or it does not start: the project's own files say what they say
+		return nil // there is none here, or it does not start: the project's own files say what they say
 	}
 	for dir := range strings.Lines(string(out)) {
-		dir = strings.TrimSpace(dir)
-		switch {
-		case strings.Contains(dir, "-packages"):
-			installed = append(installed, dir)
-		case filepath.IsAbs(dir) && !strings.Contains(dir, "/lib/python") && !strings.HasSuffix(dir, ".zip"):
-			own = append(own, dir)
+		if dir = strings.TrimSpace(dir); filepath.IsAbs(dir) {
+			dirs = append(dirs, dir)
 		}
 	}
-	return own, installed
+	return dirs
 }
 
 // sourcesOf are the directories that hold the packages of the project around a path below root, as its files say.

@@ -193,6 +193,23 @@ func TestSourcesDoNotHideWhatWasBuiltOfThem(t *testing.T) {
 	}
 }
 
+// TestSourcesAreAllThatPythonFindsInTheProject, whatever they are called, but for what belongs to Python itself.
+func TestSourcesAreAllThatPythonFindsInTheProject(t *testing.T) {
+	root := filepath.Join(tree(t, map[string]string{
+		"my-packages/lib/python/a.py": "", "my-packages/b.zip": "", "my-packages/vendor/site-packages/c.py": "", "my-packages/env/lib/python3.12/site-packages/d.py": "",
+	}), "my-packages")
+	const want = "lib/python b.zip vendor/site-packages ."
+	var path []string
+	for _, dir := range strings.Fields(want + " env/lib/python3.12/site-packages gone ..") {
+		path = append(path, filepath.Join(root, dir))
+	}
+	t.Setenv("PYTHONPATH", strings.Join(path, string(filepath.ListSeparator)))
+	p := Suite{Root: root, Framework: "pytest", Paths: []string{"."}}
+	if dirs, _ := p.Sources(t.Context()); strings.Join(dirs, " ") != want {
+		t.Errorf("%q, want %s", dirs, want)
+	}
+}
+
 func TestLinkedDirectoriesHoldTests(t *testing.T) {
 	t.Parallel()
 	root := tree(t, map[string]string{"shared/test_s.py": pytestFile, "shared/deep/test_d.py": pytestFile, "tests/readme": "", "loop/readme": ""})
