@@ -1,6 +1,7 @@
 package runner_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -177,6 +178,26 @@ func TestAGoTestThatLooksAtRunFindsItAsGiven(t *testing.T) {
 	for named, want := range map[string]string{"": ".::TestWhenNamed skipped\n", ".::TestWhenNamed": ".::TestWhenNamed failed\n"} {
 		if c := b.run(t, b.attempt(t, tree, suite.Config{Framework: suite.Go, Paths: ids(named), Cases: ids(".::TestWhenNamed")})); c.verdicts() != want {
 			t.Errorf("named %q:\n%s", named, c.verdicts())
+		}
+	}
+}
+
+// TestMoreGoTestsThanAnArgumentCanName run in several programs, also where the package looks at -run.
+func TestMoreGoTestsThanAnArgumentCanName(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	b := newBed(t)
+	var cases []string
+	var tests strings.Builder
+	for i := range 1000 {
+		name := fmt.Sprintf("Test%s%d", strings.Repeat("Long", 50), i)
+		cases = append(cases, ".::"+name)
+		fmt.Fprintf(&tests, "func %s(t *testing.T) {}\n", name)
+	}
+	for _, more := range []string{"", `const looksAt = "test.run"`} {
+		tree := map[string]string{"go.mod": goTree["go.mod"], "x_test.go": "package p\n\nimport \"testing\"\n\n" + tests.String() + more}
+		if c := b.run(t, b.attempt(t, tree, suite.Config{Framework: suite.Go, Cases: cases})); !c.outcome.OK || c.result.Passed != len(cases) {
+			t.Errorf("%q: %s, %+v", more, c.outcome.Error, c.result)
 		}
 	}
 }

@@ -164,14 +164,15 @@ func alternatives(pattern string) (all [][]string) {
 }
 
 // nextGroup takes from the cases that are left those to run in one program: of
-// one package, a subtest or one that is to run alone by itself.
+// one package as many as a pattern takes, a subtest or one that is to run alone by itself.
 func nextGroup(left []string, alone map[string]bool) (dir string, cases []string) {
 	single := func(id string) bool {
 		_, name, _ := strings.Cut(id, "::")
 		return alone[id] || strings.Contains(name, "/")
 	}
+	size := 0
 	for _, id := range left {
-		of, _, _ := strings.Cut(id, "::")
+		of, name, _ := strings.Cut(id, "::")
 		switch {
 		case len(cases) == 0:
 			dir, cases = of, []string{id}
@@ -179,6 +180,9 @@ func nextGroup(left []string, alone map[string]bool) (dir string, cases []string
 				return dir, cases
 			}
 		case of == dir && !single(id):
+			if size += len(name) + 1; size > patternAbout {
+				return dir, cases
+			}
 			cases = append(cases, id)
 		}
 	}

@@ -16,7 +16,7 @@ import (
 // Limits on one run of go test.
 const (
 	togetherMax  = 32       // packages
-	patternAbout = 64 << 10 // bytes of the names of its tests, beyond which no further package comes in
+	patternAbout = 56 << 10 // bytes of the names of one package, and of all before the last: an argument may have 128 KiB
 )
 
 // goRun is one run of go test: of one package, or of several whole ones one after the other. To start Go for each of these would
@@ -142,8 +142,11 @@ func (r *goRun) choice(cases []string) []string {
 	if err != nil {
 		return byRun
 	}
-	if others := slices.DeleteFunc(names, func(name string) bool { return s.want[name] != "" }); len(others) > 0 {
-		return goChoice(c.flags.run, c.flags.skip, "^("+quoted(others)+")$")
+	switch others := quoted(slices.DeleteFunc(names, func(name string) bool { return s.want[name] != "" })); {
+	case len(others) > 2*patternAbout:
+		return byRun
+	case others != "":
+		return goChoice(c.flags.run, c.flags.skip, "^("+others+")$")
 	}
 	return goChoice(c.flags.run, c.flags.skip)
 }
