@@ -27,7 +27,7 @@ func (f *testFlags) goArgs(a *app, p *testPlan) error {
 	if err := chunks.CheckGo(p.Args); err != nil {
 		return usagef("%w", err)
 	}
-	flags, _ := a.lookup("GOFLAGS")
+	flags := orElse(a.getenv("GOFLAGS"), goWritten(a, "GOFLAGS"))
 	for _, given := range f.env {
 		if value, is := strings.CutPrefix(given, "GOFLAGS="); is {
 			flags = value

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,13 +14,13 @@ import (
 const addedOptions = "PYTEST_ADDOPTS"
 
 // pythonShaping are the variables that turn the checks of Python on or off, and the one that names the settings of Django.
-var pythonShaping = []string{"PYTHONWARNINGS", "PYTHONDEVMODE", "PYTHONOPTIMIZE", "PYTHONWARNDEFAULTENCODING", "PYTHONASYNCIODEBUG", "PYTHONUTF8", "PYTHONHASHSEED", "DJANGO_SETTINGS_MODULE"}
+var pythonShaping = []string{"PYTHONWARNINGS", "PYTHONDEVMODE", "PYTHONOPTIMIZE", "PYTHONWARNDEFAULTENCODING", "PYTHONASYNCIODEBUG", "PYTHONUTF8", "PYTHONHASHSEED", "PYTHONINTMAXSTRDIGITS", "DJANGO_SETTINGS_MODULE"}
 
 // shaping are the variables by which people say how a framework is to run their tests.
 var shaping = map[suiterun.Framework][]string{
-	suiterun.Pytest:   append([]string{addedOptions, "PYTEST_PLUGINS", "PYTEST_DISABLE_PLUGIN_AUTOLOAD"}, pythonShaping...),
+	suiterun.Pytest:   append([]string{addedOptions, "PYTEST_PLUGINS", "PYTEST_DISABLE_PLUGIN_AUTOLOAD", "PYTEST_TIMEOUT", "HYPOTHESIS_PROFILE"}, pythonShaping...),
 	suiterun.Unittest: pythonShaping,
-	suiterun.Go:       {"GOFLAGS", "GOEXPERIMENT", "GODEBUG", "GORACE", "GOARCH", "CGO_ENABLED"},
+	suiterun.Go:       strings.Fields("GOFLAGS GOEXPERIMENT GODEBUG GORACE GOMAXPROCS GOWORK GOFIPS140 GOARCH GOAMD64 GOARM64 CGO_ENABLED CGO_CFLAGS CGO_CPPFLAGS CGO_CXXFLAGS CGO_LDFLAGS"),
 	suiterun.Command:  {"NODE_OPTIONS", "GTEST_FILTER"},
 }
 
@@ -29,7 +31,26 @@ var shapingAll = []string{"CI", "TZ"}
 var everywhere = regexp.MustCompile(`^(dumb|linux|vt100|vt220|(xterm|screen|tmux)(-256color)?)$`)
 
 // pathHere is a place on this machine, as a debugger's in NODE_OPTIONS.
-var pathHere = regexp.MustCompile(`(^|[\s=:,"'])/`)
+var pathHere = regexp.MustCompile(`(^|[\s=:,"']|-[IL])/`)
+
+// goWritten is what `go env -w` has set a variable to, "" for nothing.
+func goWritten(a *app, name string) (value string) {
+	file := a.getenv("GOENV")
+	if file == "" && a.getenv("HOME") != "" {
+		dir, err := os.UserConfigDir()
+		if err != nil {
+			return ""
+		}
+		file = filepath.Join(dir, "go", "env")
+	}
+	text, _ := os.ReadFile(file) // without one nothing is set
+	for line := range strings.Lines(string(text)) {
+		if set, is := strings.CutPrefix(line, name+"="); is {
+			value = strings.TrimRight(set, "\r\n")
+		}
+	}
+	return value
+}
 
 // asHere has the suite run as the environment here would have the framework run it, but for what --env says.
 func asHere(a *app, f *testFlags, p *testPlan) error {
@@ -43,8 +64,12 @@ func asHere(a *app, f *testFlags, p *testPlan) error {
 		f.env = append(slices.Clone(f.env), "TERM="+term)
 	}
 	for _, name := range slices.Concat(shaping[p.Framework], shapingAll) {
-		value, set := a.lookup(name)
-		if !set || value == "" || given(name) {
+		value, passed := a.getenv(name), name
+		if value == "" && p.Framework == suiterun.Go {
+			value = goWritten(a, name)
+			passed += "=" + value
+		}
+		if value == "" || given(name) {
 			continue
 		}
 		switch {
@@ -58,7 +83,7 @@ func asHere(a *app, f *testFlags, p *testPlan) error {
 			a.note("labmesh: %s=%s is set here and names a path of this machine: workers do not get it; --env %[1]s=… says what they get", name, printable(value))
 			continue
 		default:
-			f.env = append(slices.Clone(f.env), name)
+			f.env = append(slices.Clone(f.env), passed)
 		}
 		a.note("labmesh: %s=%s is set here, and counts for the workers too", name, printable(value))
 	}

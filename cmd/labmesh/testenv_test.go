@@ -2,17 +2,22 @@ package main
 
 import (
 	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/labmesh/labmesh/cmd/labmesh/detect"
+	"github.com/labmesh/labmesh/internal/must"
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
 
 // TestTheEnvironmentHereShapesTheSuite as it does for the framework alone, unless --env says otherwise.
 func TestTheEnvironmentHereShapesTheSuite(t *testing.T) {
 	t.Parallel()
+	written := filepath.Join(t.TempDir(), "env")
+	must.Do(t, os.WriteFile(written, []byte("GOPROXY=off\nGOFLAGS=-tags=big\n"), 0o600))
 	for name, c := range map[string]struct {
 		framework suiterun.Framework
 		here      string // NAME=VALUE
@@ -26,6 +31,8 @@ func TestTheEnvironmentHereShapesTheSuite(t *testing.T) {
 		"of another framework":       {suiterun.Go, "PYTEST_ADDOPTS=-x", nil, "--own", nil, ""},
 		"flags of go":                {suiterun.Go, "GOFLAGS=-race -tags=big", []string{"A=1"}, "--own", []string{"A=1", "GOFLAGS"}, "GOFLAGS=-race -tags=big is set here"},
 		"what Go builds":             {suiterun.Go, "CGO_ENABLED=0", nil, "--own", []string{"CGO_ENABLED"}, "CGO_ENABLED=0 is set here"},
+		"written by go env":          {suiterun.Go, "GOENV=" + written, nil, "--own", []string{"GOFLAGS=-tags=big"}, "GOFLAGS=-tags=big is set here"},
+		"headers of this machine":    {suiterun.Go, "CGO_CFLAGS=-O2 -I/opt/include", nil, "--own", nil, "names a path of this machine"},
 		"checks of Python":           {suiterun.Unittest, "PYTHONDEVMODE=1", nil, "--own", []string{"PYTHONDEVMODE"}, "PYTHONDEVMODE=1 is set here"},
 		"a build server":             {suiterun.Command, "CI=true", nil, "--own", []string{"CI"}, "CI=true is set here"},
 		"a zone":                     {suiterun.Go, "TZ=Asia/Tokyo", nil, "--own", []string{"TZ"}, "TZ=Asia/Tokyo is set here"},
