@@ -21,6 +21,9 @@ const (
 	testHeadBytes   = 1 << 20 // of a Python file
 )
 
+// documents are the extensions of files that are no programs, and in which pytest or its plugins find tests.
+var documents = strings.Fields(".rst .md .txt .ipynb .yaml .yml")
+
 // detect tells the framework of targets, "" when they are programs.
 func detect(targets []target) (suiterun.Framework, error) {
 	found := map[suiterun.Framework]string{}
@@ -34,7 +37,10 @@ func detect(targets []target) (suiterun.Framework, error) {
 				return "", err
 			}
 			if of == "" && !hasGoFiles(t.abs) {
-				return "", noTests(t.word)
+				if _, configured := pytestConfigured(t.abs); !configured {
+					return "", noTests(t.word)
+				}
+				of = suiterun.Pytest // for doctests, or what its plugins collect
 			}
 			if of == "" { // go test takes a package without tests beside others
 				untested = t.word
@@ -44,6 +50,10 @@ func detect(targets []target) (suiterun.Framework, error) {
 			of = suiterun.Go
 		case strings.HasSuffix(t.abs, ".py"):
 			of = detectPython(t)
+		case slices.Contains(documents, filepath.Ext(t.abs)):
+			if _, configured := pytestConfigured(filepath.Dir(t.abs)); configured {
+				of = suiterun.Pytest
+			}
 		}
 		if of == "" {
 			other = t.word

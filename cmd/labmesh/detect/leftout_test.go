@@ -62,6 +62,16 @@ func TestNoTestIsLeftToUnittestThatItWouldNotSee(t *testing.T) {
 	}
 }
 
+// TestPytestGetsPathsWithoutTestFiles where it is set up: it may find doctests there.
+func TestPytestGetsPathsWithoutTestFiles(t *testing.T) {
+	t.Chdir(tree(t, map[string]string{".git/HEAD": "", "pytest.ini": "", "src/a.py": "", "README.md": "", "check.sh": "", "tests/test_u.py": unittestFile}))
+	for words, want := range map[string]suiterun.Framework{"src tests": suiterun.Pytest, "src": suiterun.Pytest, "README.md": suiterun.Pytest, "check.sh": ""} {
+		if p, err := Find(Ask{Words: strings.Fields(words)}); err != nil || p.Framework != want {
+			t.Errorf("%s: %q, %v; want %q", words, p.Framework, err, want)
+		}
+	}
+}
+
 func TestEachFileThatSetsPytestUpCounts(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"pytest.toml", ".pytest.toml", ".pytest.ini"} {
