@@ -33,6 +33,7 @@ func TestArgumentsOfPytest(t *testing.T) {
 		"-n auto -p no:randomly":        {"-p no:randomly", func(f *testFlags) bool { return f.together == "" }},
 		"--durations 5 --junitxml=x":    {"", func(f *testFlags) bool { return f.durations == 5 && f.junit == "x" }},
 		"--ignore=slow --deselect a::b": {"--ignore=sub/slow --deselect=a::b", func(*testFlags) bool { return true }},
+		"--ignore-glob=s?ow":            {"--ignore-glob=sub/s?ow", func(*testFlags) bool { return true }},
 		"--lf --lfnf=none":              {"", func(f *testFlags) bool { return f.choice.LastFailed && f.choice.OrNone }},
 		"--ff --new-first":              {"", func(f *testFlags) bool { return f.choice.FailedFirst && f.choice.NewFirst }},
 		"-k -x --own=1 word -Werror":    {"-k -x --own=1 word -Werror", func(f *testFlags) bool { return !f.failFast }},

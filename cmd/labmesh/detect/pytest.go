@@ -53,7 +53,7 @@ func (p *Suite) FromRoot(word string) string {
 		return word
 	}
 	rel, err := filepath.Rel(p.Root, abs)
-	if _, missing := os.Stat(abs); err != nil || !filepath.IsLocal(rel) || missing != nil && !strings.Contains(path, "*") {
+	if _, missing := os.Stat(abs); err != nil || !filepath.IsLocal(rel) || missing != nil && !strings.ContainsAny(path, "*?[") {
 		return word
 	}
 	if isNode {
