@@ -94,6 +94,22 @@ func TestPathsAreNoOptionsOfPytest(t *testing.T) {
 	}
 }
 
+// TestAnOptionTakesNoPathForItsValue, as a bare --cov would: it would measure the tests, and pytest would run all that it finds.
+func TestAnOptionTakesNoPathForItsValue(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	tree := map[string]string{
+		"conftest.py":     "def pytest_addoption(parser): parser.addoption('--own', nargs='?', const='bare')\n",
+		"tests/test_a.py": "def test_it(request): assert request.config.option.own == 'bare'\n",
+		"more/test_b.py":  "def test_it(): pass\n",
+		"old/test_c.py":   "def test_it(): assert 0\n",
+	}
+	c := runChunk(t, tree, suite.Config{Framework: suite.Pytest, Share: &suite.Share{Parts: 1}, Paths: ids("tests"), Args: ids("-q more --own")})
+	if got, want := c.verdicts(), "tests/test_a.py::test_it passed\nmore/test_b.py::test_it passed\n"; got != want {
+		t.Errorf("%s%+v, want\n%s", got, c.outcome, want)
+	}
+}
+
 // TestAFailureOfTheSessionCounts, also where all tests that failed are in quarantine.
 func TestAFailureOfTheSessionCounts(t *testing.T) {
 	t.Parallel()

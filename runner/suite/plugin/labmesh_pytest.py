@@ -596,12 +596,12 @@ def main():
     args = ["-o", "cache_dir=" + plan["cache"], "--color=no", "--continue-on-collection-errors"] + configuration(plan, paths)
     if plan.get("collect"):
         args += ["--collect-only", "-qq"]
-    args += plan.get("args", [])
+    args += paths + plan.get("args", [])  # in this order: an option such as --cov would take a path for its value
     code = 0
     if paths:
         plugin = Plugin(pytest, helpers, plan, events)
-        sys.argv[:] = ["pytest"] + args + paths
-        code = int(pytest.main(args + paths, plugins=[plugin, hooks(pytest, plugin, needs)]))
+        sys.argv[:] = ["pytest"] + args
+        code = int(pytest.main(args, plugins=[plugin, hooks(pytest, plugin, needs)]))
         if code == NO_TESTS and plugin.share and plugin.over is None:
             code = 0  # all that is in this share skipped itself, or others run it
         for nodeid in plugin.silent:
