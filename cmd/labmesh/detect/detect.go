@@ -190,7 +190,19 @@ func isPythonTest(name string) bool {
 // isForUnittest reports whether a file is one that unittest looks at and pytest does not, such as tests.py.
 func isForUnittest(path string) bool {
 	name := filepath.Base(path)
-	return strings.HasPrefix(name, "test") && strings.HasSuffix(name, ".py") && !isPythonTest(name) && bytes.Contains(head(path), []byte("unittest"))
+	return strings.HasPrefix(name, "test") && strings.HasSuffix(name, ".py") && !isPythonTest(name) && hasCases(path)
+}
+
+var (
+	caseClass  = regexp.MustCompile(`(?m)^class \w+\s*\([^)]*Test\w*\s*[,)]`)
+	testMethod = regexp.MustCompile(`(?m)^[ \t]+(async )?def test`)
+)
+
+// hasCases reports whether a Python file may have tests of unittest, also by a base of its project or of Django. One that is no more
+// than these would pass as a program.
+func hasCases(path string) bool {
+	text := head(path)
+	return bytes.Contains(text, []byte("unittest")) || caseClass.Match(text) && testMethod.Match(text) && !bytes.Contains(text, []byte("__main__"))
 }
 
 // detectPython tells the framework of a Python file, "" for a plain program.
@@ -204,6 +216,8 @@ func detectPython(t target) suiterun.Framework {
 		return suiterun.Unittest
 	case isPythonTest(name) || t.node != "":
 		return suiterun.Pytest // what it lacks pytest will say best
+	case hasCases(t.abs):
+		return suiterun.Unittest
 	}
 	return ""
 }

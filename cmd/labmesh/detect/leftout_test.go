@@ -51,6 +51,9 @@ func TestNoTestIsLeftToUnittestThatItWouldNotSee(t *testing.T) {
 		"a docstring":        {map[string]string{"tests/test_p.py": "class TestIt:\n    '''Of\nold'''\n" + method}, suiterun.Pytest},
 		"an abstract base":   {map[string]string{"tests/test_p.py": "class TestIt(abc.ABC):\n" + method}, suiterun.Pytest},
 		"all of a module":    {map[string]string{"tests/test_p.py": "from .shared import *\n", "tests/shared.py": "def test_it(): pass\n"}, suiterun.Pytest},
+		"a function of one":  {map[string]string{"tests/test_p.py": "from shared import test_it\n", "tests/shared.py": "def test_it(): pass\n"}, suiterun.Pytest},
+		"a helper of one":    {map[string]string{"tests/test_p.py": "from shared import test_file\n", "tests/shared.py": "def test_file(name): pass\n"}, suiterun.Unittest},
+		"a generic class":    {map[string]string{"tests/test_p.py": "class TestIt[T](\n    object,\n):\n" + method}, suiterun.Pytest},
 		"a base elsewhere":   {map[string]string{"tests/test_p.py": derived + method, "helpers/base.py": "class Base: pass\n"}, suiterun.Pytest},
 		"a base of unittest": {map[string]string{"tests/test_p.py": derived + method, "helpers/base.py": "class Other: pass\nclass Base(Case): pass\n"}, suiterun.Unittest},
 		"an environment":     {map[string]string{"tests/env/pyvenv.cfg": "", "tests/env/lib/test_p.py": pytestFile, "tests/env/a_test.go": goFile}, suiterun.Unittest},
@@ -68,6 +71,17 @@ func TestPytestGetsPathsWithoutTestFiles(t *testing.T) {
 	for words, want := range map[string]suiterun.Framework{"src tests": suiterun.Pytest, "src": suiterun.Pytest, "README.md": suiterun.Pytest, "check.sh": ""} {
 		if p, err := Find(Ask{Words: strings.Fields(words)}); err != nil || p.Framework != want {
 			t.Errorf("%s: %q, %v; want %q", words, p.Framework, err, want)
+		}
+	}
+}
+
+// TestAFileOfCasesIsNoProgram, unless it runs them itself: it would pass without a test.
+func TestAFileOfCasesIsNoProgram(t *testing.T) {
+	const cases = "from django.test import TestCase\nclass Polls(TestCase):\n    def test_it(self): pass\n"
+	t.Chdir(tree(t, map[string]string{".git/HEAD": "", "app/tests.py": cases, "polls_tests.py": cases, "own.py": cases + "if __name__ == '__main__': run()\n"}))
+	for word, want := range map[string]suiterun.Framework{"app": suiterun.Unittest, "polls_tests.py": suiterun.Unittest, "own.py": ""} {
+		if p, err := Find(Ask{Words: []string{word}}); err != nil || p.Framework != want {
+			t.Errorf("%s: %q, %v; want %q", word, p.Framework, err, want)
 		}
 	}
 }

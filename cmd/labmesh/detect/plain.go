@@ -11,7 +11,7 @@ import (
 // Tests that pytest sees and unittest does not.
 var (
 	pytestSign   = regexp.MustCompile(`(?m)^(import pytest\b|from pytest\b|(async )?def test|@pytest\.)`)
-	pytestClass  = regexp.MustCompile(`(?m)^class Test\w*\s*(\(\s*(object|(abc\.)?ABC)?\s*\)\s*)?:.*\n([ \t]+.*\n|[ \t\r]*\n)*?[ \t]+(async )?def test`) // without a base
+	pytestClass  = regexp.MustCompile(`(?m)^class Test\w*(\[.*\])?\s*(\(\s*(object|(abc\.)?ABC)?,?\s*\)\s*)?:.*\n([ \t]+.*\n|[ \t\r]*\n)*?[ \t]+(async )?def test`) // without a base
 	testFunction = regexp.MustCompile(`(?m)^test\w*\s*=|^(if|try|else|for|with)\b.*:\s*\n([ \t]+.*\n|[ \t\r]*\n)*?[ \t]+(async )?def test\w*\(\s*([^s\s]|s[^e])`)
 	derivedClass = regexp.MustCompile(`(?m)^class Test\w*\s*\(\s*([\w.]+)\s*\)\s*:`)
 	importsFrom  = regexp.MustCompile(`(?m)^from\s+\.*([\w.]+)\s+import\s+(\([^)]*\)|.*)`)
@@ -30,7 +30,7 @@ func hasPlainTests(text []byte) bool {
 	return shows(text) || shows(noCode.ReplaceAll(text, nil))
 }
 
-// importsPlain reports whether a file has tests that are in no TestCase by way of a module of its project: it takes all functions
+// importsPlain reports whether a file has tests that are in no TestCase by way of a module of its project: it takes functions
 // of that, or a base that has no base itself.
 func importsPlain(dir string, text []byte) bool {
 	classes := derivedClass.FindAllSubmatch(text, -1)
@@ -40,8 +40,11 @@ func importsPlain(dir string, text []byte) bool {
 		}
 		names := strings.FieldsFunc(string(from[2]), func(r rune) bool { return strings.ContainsRune(" \t\r\n,()", r) })
 		for _, name := range names {
-			if slices.ContainsFunc(classes, func(class [][]byte) bool { return string(class[1]) == name }) &&
-				regexp.MustCompile(`(?m)^class `+regexp.QuoteMeta(name)+`\s*(\(\s*(object)?\s*\)\s*)?:`).Match(source(dir, string(from[1]))) {
+			base := slices.ContainsFunc(classes, func(class [][]byte) bool { return string(class[1]) == name })
+			if !base && !strings.HasPrefix(name, "test_") {
+				continue
+			}
+			if regexp.MustCompile(`(?m)^(class|def) ` + regexp.QuoteMeta(name) + `\s*(\(\s*(object)?\s*\)\s*)?:`).Match(source(dir, string(from[1]))) {
 				return true
 			}
 		}
