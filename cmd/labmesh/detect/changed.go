@@ -53,7 +53,7 @@ func (p *Suite) Recent() (files []string) {
 		at = filepath.Join(p.Root, filepath.FromSlash(at))
 		list := slices.Values([]string{at})
 		if isDir(at) {
-			list = testFiles(at)
+			list = testFiles(at, testFilesLooked)
 		}
 		for file := range list {
 			info, err := os.Stat(file)

@@ -16,8 +16,8 @@ import (
 
 // Limits on looking at what is to be tested.
 const (
-	testFilesLooked = 2000    // that may have tests, to tell the framework
-	entriesLooked   = 200_000 // of directories, for these
+	testFilesLooked = 2000    // in directories, to tell the framework
+	testFilesSought = 200_000 // where the first of them leave it open whether pytest is needed
 	testHeadBytes   = 1 << 20 // of a Python file
 )
 
@@ -87,7 +87,7 @@ func noTests(word string) error {
 }
 
 func hasGoFiles(dir string) bool {
-	for file := range testFiles(dir) {
+	for file := range testFiles(dir, testFilesLooked) {
 		if strings.HasSuffix(file, ".go") {
 			return true
 		}
@@ -99,10 +99,10 @@ func detectDir(t target) (suiterun.Framework, error) {
 	golang, python, plainTests := false, false, false
 	own, configured := pytestConfigured(t.abs)
 	looked := 0
-	for file := range testFiles(t.abs) {
+	for file := range testFiles(t.abs, testFilesSought) {
 		looked++
 		far := looked > testFilesLooked // tests of another language there are taken for somebody else's
-		if far && golang {
+		if far && (golang || python && (plainTests || configured)) {
 			break
 		}
 		switch name := filepath.Base(file); {
@@ -128,11 +128,11 @@ func detectDir(t target) (suiterun.Framework, error) {
 	return "", nil
 }
 
-// testFiles are the files below a directory where tests may be, the first of
-// them. Links to directories are followed, as pytest does.
-func testFiles(dir string) iter.Seq[string] {
+// testFiles are the files below a directory where tests may be, among the first most
+// entries. Links to directories are followed, as pytest does.
+func testFiles(dir string, most int) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		looked, tests, seen := 0, 0, map[string]bool{}
+		looked, seen := 0, map[string]bool{}
 		for dirs := []string{dir}; len(dirs) > 0; dirs = dirs[1:] {
 			resolved, err := filepath.EvalSymlinks(dirs[0])
 			if err != nil || seen[resolved] {
@@ -142,10 +142,7 @@ func testFiles(dir string) iter.Seq[string] {
 			list, _ := os.ReadDir(resolved) // what cannot be read is not looked at
 			for _, d := range list {
 				file, name := filepath.Join(dirs[0], d.Name()), d.Name()
-				if strings.Contains(name, "test") && (strings.HasSuffix(name, ".py") || strings.HasSuffix(name, ".go")) {
-					tests++
-				}
-				if looked++; looked > entriesLooked || tests > testFilesLooked {
+				if looked++; looked > most {
 					return
 				}
 				if d.IsDir() || d.Type() == fs.ModeSymlink && isDir(file) {
@@ -175,7 +172,7 @@ func pythonTests(t target) (n int) {
 	if !t.dir {
 		return 1
 	}
-	for file := range testFiles(t.abs) {
+	for file := range testFiles(t.abs, testFilesLooked) {
 		if name := filepath.Base(file); isPythonTest(name) && name != "conftest.py" || isForUnittest(file) {
 			n++
 		}

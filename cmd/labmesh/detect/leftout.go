@@ -32,7 +32,7 @@ func (p *Suite) TestsAmong(leftOut []string, most int) (tests []string) {
 		if _, err := os.Stat(filepath.Join(dir, project)); err == nil {
 			return false // a virtual environment, or another module
 		}
-		for file := range testFiles(dir) {
+		for file := range testFiles(dir, testFilesLooked) {
 			if isTest(filepath.Base(file)) && !skips.MatchString(filepath.ToSlash(file[len(dir):])) {
 				return true
 			}
