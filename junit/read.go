@@ -185,6 +185,9 @@ func (p *parser) count(t xml.StartElement) {
 }
 
 func (p *parser) begin(t xml.StartElement) {
+	if p.open != nil && p.open.Verdict.Bad() { // this one is within it
+		p.emit(*p.open)
+	}
 	c := &Result{Class: attr(t, "classname"), Name: attr(t, "name"), File: attr(t, "file"), Verdict: labmesh.TestPassed, Seconds: seconds(cmp.Or(attr(t, "time"), attr(t, "duration")))}
 	c.File = cmp.Or(c.File, p.suite().file)
 	for _, how := range []string{attr(t, "status"), attr(t, "result")} {

@@ -51,6 +51,7 @@ E   boom
 		"nested suites with files": {`<testsuite file="a"><testsuite><testcase name="1"/></testsuite><testsuite file="b"><testcase name="2"/></testsuite><testcase name="3"/></testsuite>`,
 			"a||1|passed|0|\nb||2|passed|0|\na||3|passed|0|\n", ""},
 		"GoogleTest: it says things twice": {"<testsuite><testcase name=\"f\"><failure message=\"a.cc:4&#x0A;1 and 2\" type=\"\"><![CDATA[a.cc:4\n1 and 2]]></failure></testcase></testsuite>", "||f|failed|0|a.cc:4\n1 and 2\n", ""},
+		"a case within one that failed":    {`<testsuite><testcase name="a"><failure message="no"/><testcase name="in"/></testcase></testsuite>`, "||a|failed|0|no\n||in|passed|0|\n", ""},
 		"a rerun that passed":              {`<testsuite><testcase name="f"><flakyFailure message="first">x</flakyFailure><system-out>out</system-out></testcase></testsuite>`, "||f|passed|0|\n", ""},
 		"output within a failure's case":   {`<testsuite><testcase name="f"><system-out><![CDATA[<failure>]]></system-out><error/><failure>f</failure></testcase></testsuite>`, "||f|failed|0|f\n", ""},
 		"gtest":                            {`<testsuites><testsuite><testcase name="d" status="notrun" result="suppressed" time="0."/></testsuite></testsuites>`, "||d|skipped|0|\n", ""},
