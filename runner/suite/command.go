@@ -184,20 +184,21 @@ func (c *commandRun) unfinished(ctx context.Context) labmesh.Outcome {
 // expand puts the files and the report's path into a command. A file that is the
 // program itself is that of the bundle.
 func expand(command, files []string, report string) (args []string) {
+	files, quoted := slices.Clone(files), make([]string, len(files))
+	for i, f := range files {
+		if strings.HasPrefix(f, "-") { // else it is an option
+			files[i] = "./" + f
+		}
+		quoted[i] = quote(files[i])
+	}
+	all := strings.Join(quoted, " ")
+	within := strings.NewReplacer(filesHere, all, fileHere, all, junitHere, report)
 	for _, arg := range command {
 		if arg == filesHere || arg == fileHere {
 			args = append(args, files...)
-			continue
+		} else {
+			args = append(args, within.Replace(arg))
 		}
-		if strings.Contains(arg, fileHere) || strings.Contains(arg, filesHere) {
-			quoted := make([]string, len(files))
-			for i, f := range files {
-				quoted[i] = quote(f)
-			}
-			all := strings.Join(quoted, " ")
-			arg = strings.NewReplacer(filesHere, all, fileHere, all).Replace(arg)
-		}
-		args = append(args, strings.ReplaceAll(arg, junitHere, report))
 	}
 	if len(args) > 0 && (command[0] == fileHere || command[0] == filesHere) && !strings.Contains(args[0], "/") {
 		args[0] = "./" + args[0]
