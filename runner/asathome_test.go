@@ -1,12 +1,15 @@
 package runner_test
 
 import (
+	"os"
 	osexec "os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/must"
 	"github.com/labmesh/labmesh/output"
 	"github.com/labmesh/labmesh/runner/suite"
 )
@@ -107,6 +110,27 @@ func TestAnOptionTakesNoPathForItsValue(t *testing.T) {
 	c := runChunk(t, tree, suite.Config{Framework: suite.Pytest, Share: &suite.Share{Parts: 1}, Paths: ids("tests"), Args: ids("-q more --own")})
 	if got, want := c.verdicts(), "tests/test_a.py::test_it passed\nmore/test_b.py::test_it passed\n"; got != want {
 		t.Errorf("%s%+v, want\n%s", got, c.outcome, want)
+	}
+}
+
+// TestUnittestFindsWhatItDoesAlone: packages behind links, and the files after one that raises what is no Exception.
+func TestUnittestFindsWhatItDoesAlone(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	b := newBed(t)
+	tree := map[string]string{
+		"t/__init__.py": "", "t/a/__init__.py": "", "t/a/test_a.py": "raise BaseException\n",
+		"other/__init__.py": "", "other/test_b.py": "import unittest\nclass B(unittest.TestCase):\n    def test_it(self): pass\n",
+	}
+	a := b.attempt(t, tree, suite.Config{Framework: suite.Unittest, Collect: true, Paths: ids("t")})
+	must.Do(t, os.Symlink("../other", filepath.Join(a.Work(), "t", "linked")))
+	must.Do(t, os.Symlink("../t", filepath.Join(a.Work(), "other", "loop")))
+	var got []string
+	for _, l := range b.run(t, a).collected {
+		got = append(got, l.ID)
+	}
+	if want := "t/linked/test_b.py::B::test_it t/a/test_a.py"; strings.Join(got, " ") != want {
+		t.Errorf("collected %q, want %s", got, want)
 	}
 }
 

@@ -41,8 +41,9 @@ def place(path):
     return os.path.join(helpers.here, path)
 
 
-def walk(path, pattern, packages=True):
-    """The test files below path, in order. Where unittest would come to a package, its __init__.py is one too."""
+def walk(path, pattern, packages=True, above=()):
+    """The test files below path, in order. Where unittest would come to a package, its __init__.py is one too, and a link
+    to it is followed, unless that leads to a directory above."""
     if not os.path.isdir(place(path)):
         yield os.path.normpath(path)
         return
@@ -52,11 +53,15 @@ def walk(path, pattern, packages=True):
         package = sys.modules.get(module_name(own)[1])
         if package is None or hasattr(package, "load_tests"):
             return  # it could not be imported, skipped itself, or says what else there is
+    above += (os.path.realpath(place(path)),)
     for name in sorted(os.listdir(place(path))):
         at = os.path.join(path, name)
-        if os.path.isdir(place(at)) and not os.path.islink(place(at)):
+        if os.path.isdir(place(at)):
+            within = packages and os.path.exists(place(os.path.join(at, "__init__.py")))
+            if os.path.islink(place(at)) and (not within or os.path.realpath(place(at)) in above):
+                continue
             if not name.startswith(".") and name not in ("__pycache__", "node_modules") and not os.path.exists(place(os.path.join(at, "pyvenv.cfg"))):
-                yield from walk(at, pattern, packages and os.path.exists(place(os.path.join(at, "__init__.py"))))
+                yield from walk(at, pattern, within, above)
         elif fnmatch.fnmatch(name, pattern) and unittest.loader.VALID_MODULE_NAME.match(name):
             yield os.path.normpath(at)
 
@@ -395,7 +400,9 @@ def collect(plan, events, opts, around):
                 found = list(flatten(loader.loadTestsFromModule(module, pattern=opts.pattern)))
             except unittest.SkipTest as e:
                 helpers.say_skipped(events, plan.get("share"), file, str(e))
-            except (Exception, SystemExit):
+            except KeyboardInterrupt:
+                raise
+            except BaseException:
                 events.write("error", id=file, text=helpers.clip(traceback.format_exc()))
             for test, suites in found:
                 if type(test).__name__ == "_FailedTest":
