@@ -190,18 +190,6 @@ func isForUnittest(path string) bool {
 	return strings.HasPrefix(name, "test") && strings.HasSuffix(name, ".py") && !isPythonTest(name) && hasCases(path)
 }
 
-var (
-	caseClass  = regexp.MustCompile(`(?m)^class \w+\s*\([^)]*Test\w*\s*[,)]`)
-	testMethod = regexp.MustCompile(`(?m)^[ \t]+(async )?def test`)
-)
-
-// hasCases reports whether a Python file may have tests of unittest, also by a base of its project or of Django. One that is no more
-// than these would pass as a program.
-func hasCases(path string) bool {
-	text := head(path)
-	return bytes.Contains(text, []byte("unittest")) || caseClass.Match(text) && testMethod.Match(text) && !bytes.Contains(text, []byte("__main__"))
-}
-
 // detectPython tells the framework of a Python file, "" for a plain program.
 func detectPython(t target) suiterun.Framework {
 	name := filepath.Base(t.abs)

@@ -53,6 +53,8 @@ func TestNoTestIsLeftToUnittestThatItWouldNotSee(t *testing.T) {
 		"all of a module":    {map[string]string{"tests/test_p.py": "from .shared import *\n", "tests/shared.py": "def test_it(): pass\n"}, suiterun.Pytest},
 		"a function of one":  {map[string]string{"tests/test_p.py": "from shared import test_it\n", "tests/shared.py": "def test_it(): pass\n"}, suiterun.Pytest},
 		"a helper of one":    {map[string]string{"tests/test_p.py": "from shared import test_file\n", "tests/shared.py": "def test_file(name): pass\n"}, suiterun.Unittest},
+		"a mixin":            {map[string]string{"tests/test_p.py": "class TestAny(abc.ABC):\n" + method + "class TestOne(TestAny, TestCase): pass\n"}, suiterun.Unittest},
+		"all helpers":        {map[string]string{"tests/test_p.py": "from shared import *\n", "tests/shared.py": "def test_file(name): pass\n"}, suiterun.Unittest},
 		"a generic class":    {map[string]string{"tests/test_p.py": "class TestIt[T](\n    object,\n):\n" + method}, suiterun.Pytest},
 		"a base elsewhere":   {map[string]string{"tests/test_p.py": derived + method, "helpers/base.py": "class Base: pass\n"}, suiterun.Pytest},
 		"a base of unittest": {map[string]string{"tests/test_p.py": derived + method, "helpers/base.py": "class Other: pass\nclass Base(Case): pass\n"}, suiterun.Unittest},

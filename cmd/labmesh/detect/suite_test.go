@@ -200,7 +200,7 @@ func TestSourcesAreAllThatPythonFindsInTheProject(t *testing.T) {
 	}), "my-packages")
 	const want = "lib/python b.zip vendor/site-packages ."
 	var path []string
-	for _, dir := range strings.Fields(want + " env/lib/python3.12/site-packages gone ..") {
+	for dir := range strings.FieldsSeq(want + " env/lib/python3.12/site-packages gone ..") {
 		path = append(path, filepath.Join(root, dir))
 	}
 	t.Setenv("PYTHONPATH", strings.Join(path, string(filepath.ListSeparator)))

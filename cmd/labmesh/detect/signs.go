@@ -11,23 +11,29 @@ import (
 // Tests that pytest sees and unittest does not.
 var (
 	pytestSign   = regexp.MustCompile(`(?m)^(import pytest\b|from pytest\b|(async )?def test|@pytest\.)`)
-	pytestClass  = regexp.MustCompile(`(?m)^class Test\w*(\[.*\])?\s*(\(\s*(object|(abc\.)?ABC)?,?\s*\)\s*)?:.*\n([ \t]+.*\n|[ \t\r]*\n)*?[ \t]+(async )?def test`) // without a base
+	pytestClass  = regexp.MustCompile(`(?m)^class Test\w*\s*(\(\s*(object)?\s*\)\s*)?:.*\n([ \t]+.*\n|[ \t\r]*\n)*?[ \t]+(async )?def test`) // without a base
 	testFunction = regexp.MustCompile(`(?m)^test\w*\s*=|^(if|try|else|for|with)\b.*:\s*\n([ \t]+.*\n|[ \t\r]*\n)*?[ \t]+(async )?def test\w*\(\s*([^s\s]|s[^e])`)
 	derivedClass = regexp.MustCompile(`(?m)^class Test\w*\s*\(\s*([\w.]+)\s*\)\s*:`)
 	importsFrom  = regexp.MustCompile(`(?m)^from\s+\.*([\w.]+)\s+import\s+(\([^)]*\)|.*)`)
-	noCode       = regexp.MustCompile(`(?m)\A\x{feff}|#.*|(?s:""".*?"""|'''.*?''')`)
+	noCode       = regexp.MustCompile(`#.*|(?s:""".*?"""|'''.*?''')`)
+	noBase       = regexp.MustCompile(`(?m)^(class Test\w*)(\[.*\])?(\(\s*(object|(abc\.)?ABC),?\s*\))?:`)
+	bareTest     = regexp.MustCompile(`(?m)^(async )?def test_\w*\(\s*\)`)
 )
 
 // looksLikePytest reports whether a Python file has tests that unittest would not see.
 func looksLikePytest(path string) bool {
-	text, name, dir := head(path), filepath.Base(path), filepath.Dir(path)
-	return name == "conftest.py" || hasPlainTests(text) || isPythonTest(name) && (testFunction.Match(text) || ownBase(dir, text) || importsPlain(dir, text))
-}
-
-// hasPlainTests reports whether Python code imports pytest, or has tests in no class or in one without a base.
-func hasPlainTests(text []byte) bool {
-	shows := func(code []byte) bool { return pytestSign.Match(code) || pytestClass.Match(code) }
-	return shows(text) || shows(noCode.ReplaceAll(text, nil))
+	text, name, dir := bytes.TrimPrefix(head(path), []byte("\ufeff")), filepath.Base(path), filepath.Dir(path)
+	switch {
+	case name == "conftest.py" || pytestSign.Match(text) || pytestClass.Match(text):
+		return true
+	case !isPythonTest(name):
+		return false
+	case testFunction.Match(text) || ownBase(dir, text):
+		return true
+	case bytes.Contains(text, []byte("TestCase")): // what follows may be a mixin of it, or a helper
+		return false
+	}
+	return pytestClass.Match(noBase.ReplaceAll(noCode.ReplaceAll(text, nil), []byte("$1:"))) || importsPlain(dir, text)
 }
 
 // importsPlain reports whether a file has tests that are in no TestCase by way of a module of its project: it takes functions
@@ -35,7 +41,7 @@ func hasPlainTests(text []byte) bool {
 func importsPlain(dir string, text []byte) bool {
 	classes := derivedClass.FindAllSubmatch(text, -1)
 	for _, from := range importsFrom.FindAllSubmatch(text, -1) {
-		if bytes.HasPrefix(from[2], []byte("*")) && pytestSign.Match(source(dir, string(from[1]))) {
+		if bytes.HasPrefix(from[2], []byte("*")) && bareTest.Match(source(dir, string(from[1]))) {
 			return true
 		}
 		names := strings.FieldsFunc(string(from[2]), func(r rune) bool { return strings.ContainsRune(" \t\r\n,()", r) })
@@ -78,4 +84,17 @@ func ownBase(dir string, text []byte) bool {
 		}
 	}
 	return false
+}
+
+// Tests of unittest in a file that does not name it.
+var (
+	caseClass  = regexp.MustCompile(`(?m)^class \w+\s*\([^)]*Test\w*\s*[,)]`)
+	testMethod = regexp.MustCompile(`(?m)^[ \t]+(async )?def test`)
+)
+
+// hasCases reports whether a Python file may have tests of unittest, also by a base of its project or of Django. One that is no more
+// than these would pass as a program.
+func hasCases(path string) bool {
+	text := head(path)
+	return bytes.Contains(text, []byte("unittest")) || caseClass.Match(text) && testMethod.Match(text) && !bytes.Contains(text, []byte("__main__"))
 }
