@@ -28,6 +28,8 @@ type link struct {
 	work  context.Context // of requests: it outlives the user's patience by a little
 	jobs  sync.WaitGroup
 
+	submits sync.Map // by the id of a task whose submit is under way: a channel that is closed when it is over
+
 	events chan api.Event
 	gaps   chan struct{} // events may have been missed
 	failed chan error    // of a submit, or the feed: the run cannot go on
@@ -74,11 +76,15 @@ func (l *link) feed(ready chan struct{}) {
 
 // submit has the mesh take a task, and calls refused if it does not.
 func (l *link) submit(s labmesh.Spec, refused func(error)) {
+	over := make(chan struct{})
+	l.submits.Store(s.TaskID, over)
 	l.jobs.Go(func() {
 		err := l.again(func() error {
 			_, err := l.cfg.Mesh.Submit(l.work, s)
 			return err
 		})
+		l.submits.Delete(s.TaskID)
+		close(over)
 		if err != nil && l.work.Err() == nil {
 			refused(err)
 		}
@@ -93,9 +99,13 @@ func (l *link) fail(err error) {
 	}
 }
 
-// cancel has the mesh cancel a task.
+// cancel has the mesh cancel a task, once it has that: else it would find none, and the task would stay.
 func (l *link) cancel(id labmesh.TaskID, why string) {
 	l.jobs.Go(func() {
+		submit, _ := l.submits.Load(id)
+		if over, under := submit.(chan struct{}); under {
+			<-over
+		}
 		_ = l.again(func() error { // a task that has ended stays as it is, and one that cannot be cancelled runs to its end
 			_, err := l.cfg.Mesh.Cancel(l.work, id, why)
 			return err

@@ -244,6 +244,40 @@ func TestAnInterruptCancelsWhatIsOut(t *testing.T) {
 	})
 }
 
+// slowToTake is a mesh that has a task only some time after it was submitted.
+type slowToTake struct {
+	*fakeMesh
+	submitted func(labmesh.Spec)
+}
+
+func (m slowToTake) Submit(ctx context.Context, s labmesh.Spec) (api.SubmitReply, error) {
+	m.submitted(s)
+	time.Sleep(200 * time.Millisecond)
+	return m.fakeMesh.Submit(ctx, s)
+}
+
+// A cancel that came first would find no task, and that would wait for ever for a worker that is gone.
+func TestAChunkIsCancelledOnceTheMeshHasIt(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := newFake("w1")
+		m.collected = lines(60)
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		cfg := config(m)
+		cfg.Mesh = slowToTake{m, func(s labmesh.Spec) {
+			if s.TaskID == "suite-s1-1" {
+				cancel()
+			}
+		}}
+		rep, err := run.Run(ctx, cfg)
+		m.wg.Wait()
+		if chunk := m.tasks["suite-s1-1"]; err != nil || rep.Counts.Passed > 0 || chunk.Status != labmesh.Cancelled {
+			t.Errorf("%v, %+v, and the chunk is %s", err, rep.Counts, chunk.Status)
+		}
+	})
+}
+
 func TestFailuresAreTriedAgainAndShown(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
