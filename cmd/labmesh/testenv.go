@@ -63,7 +63,11 @@ func asHere(a *app, f *testFlags, p *testPlan) error {
 		}
 		f.env = append(slices.Clone(f.env), "TERM="+term)
 	}
-	for _, name := range slices.Concat(shaping[p.Framework], shapingAll) {
+	names := slices.Concat(shaping[p.Framework], shapingAll)
+	if locale := a.getenv("LC_ALL"); locale == "C" || locale == "POSIX" { // a worker may lack any other
+		names = append(names, "LC_ALL")
+	}
+	for _, name := range names {
 		value, passed := a.getenv(name), name
 		if value == "" && p.Framework == suiterun.Go {
 			value = goWritten(a, name)
