@@ -119,7 +119,7 @@ func TestUnittestFindsWhatItDoesAlone(t *testing.T) {
 	needPytest(t)
 	b := newBed(t)
 	tree := map[string]string{
-		"t/__init__.py": "", "t/a/__init__.py": "", "t/a/test_a.py": "raise BaseException\n",
+		"t/__init__.py": "", "t/node_modules/__init__.py": "raise OSError\n", "t/a/__init__.py": "", "t/a/test_a.py": "raise BaseException\n",
 		"other/__init__.py": "", "other/test_b.py": "import unittest\nclass B(unittest.TestCase):\n    def test_it(self): pass\n",
 	}
 	a := b.attempt(t, tree, suite.Config{Framework: suite.Unittest, Collect: true, Paths: ids("t")})
@@ -129,7 +129,7 @@ func TestUnittestFindsWhatItDoesAlone(t *testing.T) {
 	for _, l := range b.run(t, a).collected {
 		got = append(got, l.ID)
 	}
-	if want := "t/linked/test_b.py::B::test_it t/a/test_a.py"; strings.Join(got, " ") != want {
+	if want := "t/linked/test_b.py::B::test_it t/a/test_a.py t/node_modules/__init__.py"; strings.Join(got, " ") != want {
 		t.Errorf("collected %q, want %s", got, want)
 	}
 }

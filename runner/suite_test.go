@@ -53,6 +53,7 @@ type bed struct {
 	dir    string
 	within time.Duration   // for each chunk
 	ctx    context.Context //nolint:containedctx // of a test
+	ahead  float64         // seconds by which tests put the clock of the runner forward
 }
 
 func newBed(t testing.TB, options ...runner.Option) *bed {
@@ -65,7 +66,7 @@ func newBed(t testing.TB, options ...runner.Option) *bed {
 		}
 	})
 	runners := must.Get(runner.New(host, os.Environ(), options...))(t)
-	return &bed{runners[labmesh.Test], dir, time.Minute, t.Context()}
+	return &bed{runners[labmesh.Test], dir, time.Minute, t.Context(), 0}
 }
 
 // attempt makes an attempt whose work directory holds a tree, as if it was its bundle.
@@ -120,7 +121,7 @@ func (b *bed) run(t testing.TB, a worker.Attempt) chunk {
 		if _, twice := c.cases[idOf(tc)]; twice {
 			t.Errorf("%s has two verdicts", idOf(tc))
 		}
-		if len(tc.Message) > labmesh.CaseMessageBytesMax || tc.Seconds < 0 || tc.Seconds > time.Since(began).Seconds()+1 {
+		if len(tc.Message) > labmesh.CaseMessageBytesMax || tc.Seconds < 0 || tc.Seconds > time.Since(began).Seconds()+b.ahead+1 {
 			t.Errorf("%s: a message of %d bytes, %g s", idOf(tc), len(tc.Message), tc.Seconds)
 		}
 		c.cases[idOf(tc)] = tc

@@ -56,7 +56,8 @@ type chunk struct {
 	released   map[string]bool // cases that were given back
 	absent     []string        // cases that no interpreter here knows by their names
 	warnings   []string        // each once
-	starts     starts          // of Go packages
+	starts     starts          // of Go packages, or of files and classes
+	shared     float64         // seconds that fixtures of the session took in an interpreter
 	place      string          // the path by which Go knows the work directory
 	turn       *turn           // of the program at hand
 }
@@ -80,7 +81,7 @@ func newChunk(m Machine, a worker.Attempt, conf Config) (*chunk, error) {
 	if err := a.Share(ownDir); err != nil {
 		return nil, fmt.Errorf("make the chunk's directory: %w", err)
 	}
-	c := &chunk{m: m, a: a, conf: conf, label: string(conf.Framework), quarantine: map[string]bool{}, ended: map[string]bool{}, counts: map[labmesh.TestVerdict]int{}, released: map[string]bool{}, turn: &turn{}}
+	c := &chunk{m: m, a: a, conf: conf, label: string(conf.Framework), quarantine: map[string]bool{}, ended: map[string]bool{}, counts: map[labmesh.TestVerdict]int{}, released: map[string]bool{}, starts: starts{}, turn: &turn{}}
 	for _, id := range conf.Quarantine {
 		c.quarantine[id] = true
 	}
@@ -174,6 +175,7 @@ type result struct {
 	Timeouts  int       `json:"timeouts"`
 	Released  int       `json:"released,omitempty"` // given back, for others to run
 	Starts    starts    `json:"starts,omitempty"`
+	Shared    float64   `json:"shared_seconds,omitempty"`
 	Absent    []string  `json:"absent,omitempty"` // of those that did not run: there are none of these names here
 	Warnings  []string  `json:"warnings,omitempty"`
 	NotRun    []string  `json:"not_run"`
@@ -193,7 +195,7 @@ const notRunBytesMax = labmesh.ResultBytesMax / 8
 func (c *chunk) outcome(ctx context.Context) labmesh.Outcome {
 	n := c.counts
 	r := result{Framework: c.conf.Framework, Passed: n[labmesh.TestPassed], Failed: n[labmesh.TestFailed], Errors: n[labmesh.TestError], Skipped: n[labmesh.TestSkipped],
-		XFailed: n[labmesh.TestXFailed], XPassed: n[labmesh.TestXPassed], Crashed: n[labmesh.TestCrashed], Timeouts: n[labmesh.TestTimeout], Released: len(c.released), Warnings: c.warnings, Starts: c.starts, NotRun: []string{}}
+		XFailed: n[labmesh.TestXFailed], XPassed: n[labmesh.TestXPassed], Crashed: n[labmesh.TestCrashed], Timeouts: n[labmesh.TestTimeout], Released: len(c.released), Warnings: c.warnings, Starts: c.starts, Shared: c.shared, NotRun: []string{}}
 	size := 0
 	for i, id := range slices.Concat(c.absent, c.open()) {
 		if size += len(id) + 4; size > notRunBytesMax {

@@ -12,25 +12,15 @@ import (
 	"github.com/labmesh/labmesh/process"
 )
 
-// starts are the seconds that Go packages took before their first test: to be built and linked, and in TestMain. Who divides the
-// next run of the suite goes by them.
-type starts map[string]float64
-
-// startsMax is how many of them a chunk tells.
-const startsMax = 200
-
 // startTook notes how long a package took before its first test.
 func (c *goChunk) startTook(dir string, took time.Duration) {
-	if took <= 0 || len(c.starts) >= startsMax || len(dir) > labmesh.CaseNameBytesMax/4 {
+	if took <= 0 || !c.starts.hasRoom(dir) {
 		return // Go was started by an earlier life of this worker
 	}
 	home, _ := c.goHome(dir)
 	c.m.Compiled().started(importPath(c.modulePath(home), home, dir), took)
 	if _, again := c.starts[dir]; again {
 		return // it has been built before
-	}
-	if c.starts == nil {
-		c.starts = starts{}
 	}
 	c.starts[dir] = took.Seconds()
 }

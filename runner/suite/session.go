@@ -25,7 +25,8 @@ type event struct {
 	Verdict labmesh.TestVerdict `json:"verdict"`
 	Seconds float64             `json:"seconds"`
 	Code    int                 `json:"code"`
-	Ahead   []string            `json:"ahead"` // which comes next, or has just begun; none at the end
+	Setups  starts              `json:"setups"` // at the end: what tests share took so long, by file or class; "" is the session
+	Ahead   []string            `json:"ahead"`  // which comes next, or has just begun; none at the end
 }
 
 // Kinds of event.
@@ -156,6 +157,7 @@ func (s *session) line(line []byte) {
 		s.interrupt, s.well = e.Text, e.Verdict == labmesh.TestSkipped
 	case kindDone:
 		s.done, s.code, s.found.importing = true, e.Code, ""
+		s.c.setUp(e.Setups)
 	}
 }
 

@@ -12,6 +12,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from types import TracebackType
 
+    from _pytest.fixtures import FixtureDef, FixtureRequest
     from _pytest.nodes import Node
     from pytest import Config, Item, Parser, Session, TestReport
 
@@ -22,14 +23,14 @@ WARNINGS_MAX, WARNING_MAX = 100, 300  # of one interpreter, and characters of ea
 
 
 class Plugin:
-    def __init__(self, pytest, helpers, plan, events):
+    def __init__(self, pytest, helpers, plan, events, watch):
         self.pytest = pytest
         self.helpers = helpers
         self.plan = plan
         self.events = events
         self.stack = helpers.open_stack(plan)
         self.reports = []
-        self.phases, self.mark = {}, 0  # seconds of the test at hand, by phase, and when the last of them ended
+        self.watch = watch
         self.finished = None  # its name, once a try of it has ended
         self.said = False  # whether there was a start or a report of it
         self.within = False  # pytest's own protocol for a test; plugins may run tests without
@@ -41,7 +42,8 @@ class Plugin:
         self.at, self.over = 0, None  # the newest test after which it was looked what is next, and its place
         self.root, self.files = ".", {}  # from where pytest names what it collects, as seen from here, and files by these names
         self.needs, self.aside = None, False  # what tests depend on, and whether that runs
-        self.successor = {}  # of each test, among all that were collected
+        self.successor, self.predecessor = {}, {}  # of each test, among all that were collected
+        self.item, self.midway = None, set()  # the test at hand, and nodes of which others ran the first tests
         self.stints = {}  # once a shared fixture has failed
         self.want = None
         if not plan.get("collect") and not self.share:
@@ -113,7 +115,7 @@ class Plugin:
 
     def choose(self, items: list) -> None:
         """Leaves of all items those that this interpreter is to run."""
-        self.successor = dict(zip(items, items[1:]))
+        self.successor, self.predecessor = dict(zip(items, items[1:])), dict(zip(items[1:], items))
         if self.share:
             self.claims.know(items)
             self.helpers.list_all(self.plan, self.events, [self.id_of(item) for item in items])
@@ -140,7 +142,8 @@ class Plugin:
 
     def begin(self):
         """A test begins. Plugins may try it several times, each with a start and a finish in the log."""
-        self.reports, self.phases, self.finished, self.said = [], {}, None, False
+        self.reports, self.finished, self.said = [], None, False
+        self.watch.own = 0
 
     def pytest_runtest_logstart(self, nodeid, location):
         self.silent.pop(nodeid, None)
@@ -149,15 +152,13 @@ class Plugin:
         self.finished, self.said = None, True
         self.events.write("start", id=self.ids.get(nodeid, nodeid))
         self.helpers.watch(self.stack, self.plan.get("timeout"))
-        self.mark = self.helpers.clock()
+        self.watch.skip()
 
     def pytest_runtest_logreport(self, report):
         self.said = True
-        now = self.helpers.clock()  # pytest's own may stand still, as tests have clocks do
+        self.watch.lap()
         if report.when == "teardown" and any("already in use" in text or "EADDRINUSE" in text for _, text in report.sections):
             self.events.write("in use")
-        self.phases[report.when] = self.phases.get(report.when, 0) + now - self.mark
-        self.mark = now
         if report.outcome == "rerun":
             self.reports = [r for r in self.reports if r.failed]  # what this try passed does not count
             return
@@ -166,7 +167,8 @@ class Plugin:
             self.show(report)
 
     def pytest_runtest_logfinish(self, nodeid, location):
-        self.helpers.unwatch()
+        if self.plan.get("timeout"):
+            self.helpers.unwatch()
         self.finished = nodeid
         if not self.within:
             self.end()
@@ -177,12 +179,32 @@ class Plugin:
         if nodeid is None or not self.reports:
             return
         verdict, text = judge(self.reports)
-        phases = {when: round(seconds, 6) for when, seconds in self.phases.items()}
         name = self.ids.get(nodeid, nodeid)
-        self.events.write("end", id=name, verdict=verdict, seconds=round(sum(phases.values()), 6),
-                          phases=phases, text=self.helpers.clip(text))
+        self.events.write("end", id=name, verdict=verdict, seconds=round(self.watch.own, 6), text=self.helpers.clip(text))
         if self.plan.get("fail_fast") and verdict in ("failed", "error") and name not in self.plan.get("quarantine", ()):
             self.config.labmesh_session.shouldstop = "fail fast"
+
+    def arrive(self, item: "Item") -> None:
+        """Notes which modules and classes this interpreter comes to after their first test."""
+        before = self.predecessor.get(item)
+        if before is not None and before is not self.item:
+            self.midway.update(before.listchain())
+        self.item = item
+
+    def timed(self, fixture: "FixtureDef", node: "Node") -> "Iterator[None]":
+        """Is around the set-up of a fixture that tests share, and has its tear-down timed too."""
+        session = fixture.scope == "session"
+        holder = "" if session else self.name_of(node.nodeid).replace("::()", "")
+
+        def down() -> None:
+            after = self.successor.get(self.item)
+            self.watch.enter(holder, (id(fixture), "down"), not session and (after is None or node not in after.listchain()))
+
+        fixture.addfinalizer(self.watch.leave)  # the last is called first
+        self.watch.enter(holder, (id(fixture), "up"), not session and node not in self.midway)
+        yield
+        self.watch.leave()
+        fixture.addfinalizer(down)
 
     def torn_down(self, item: "Item", report: "TestReport", error: BaseException) -> None:
         """Has the report of a tear-down that failed say whose error it is, where tests share the fixture. suite/teardown.go reads that."""
@@ -224,10 +246,10 @@ class Plugin:
         while self.at < len(items) and items[self.at] is not item:
             self.at += 1
         self.over = item
-        began = self.helpers.clock()
+        self.watch.lap()
         if self.claims.next(items, self.at + 1):
             item.session.testscollected = len(items)  # of which it prints how many are done
-        self.mark += self.helpers.clock() - began  # it may have waited
+        self.watch.skip()  # it may have waited
         return items[self.at + 1] if self.at + 1 < len(items) else None
 
     def show(self, report):
@@ -274,6 +296,7 @@ def hooks(pytest, plugin, needs):
 
         @pytest.hookimpl(hookwrapper=True)
         def pytest_runtest_protocol(self, item):
+            plugin.arrive(item)
             plugin.prepare(item)
             plugin.begin()
             plugin.within = True
@@ -284,6 +307,13 @@ def hooks(pytest, plugin, needs):
             plugin.end()
             if plugin.over is not item:  # another process took it down
                 plugin.next(item)
+
+        @pytest.hookimpl(hookwrapper=True)
+        def pytest_fixture_setup(self, fixturedef: "FixtureDef", request: "FixtureRequest") -> "Iterator[None]":
+            if fixturedef.scope == "function" or request.node is plugin.item:  # as with the scope of a class, outside of any
+                yield
+            else:
+                yield from plugin.timed(fixturedef, request.node)
 
         @pytest.hookimpl(hookwrapper=True)
         def pytest_runtest_makereport(self, item, call):
@@ -478,6 +508,7 @@ def bound_capture():
         from _pytest.capture import CaptureManager, FDCapture
 
         plain, read, reports = FDCapture.snap, CaptureManager.read_global_capture, []
+        fstat = os.fstat  # which tests may replace
 
         def read_for_report(self: CaptureManager) -> object:
             reports.append(self)
@@ -488,8 +519,11 @@ def bound_capture():
 
         def snap(self):
             try:
+                self.tmpfile.flush()
                 f = self.tmpfile.buffer
-                size = os.fstat(f.fileno()).st_size
+                size = fstat(f.fileno()).st_size
+                if reports and not size:
+                    return ""  # as after most phases: pytest takes many times as long to find that out
                 if reports and size > 2 * CAPTURE_MAX:
                     f.seek(0)
                     head = f.read(CAPTURE_MAX)
@@ -582,6 +616,7 @@ def main():
     sys.path.insert(0, HERE)
     import labmesh_events as helpers
     import labmesh_needs as needs
+    from labmesh_times import Stopwatch
 
     plan = helpers.load_plan()
     events = helpers.Events(plan["events"])
@@ -597,9 +632,9 @@ def main():
     if plan.get("collect"):
         args += ["--collect-only", "-qq"]
     args += paths + plan.get("args", [])  # in this order: an option such as --cov would take a path for its value
-    code = 0
+    code, watch = 0, Stopwatch(helpers.clock)
     if paths:
-        plugin = Plugin(pytest, helpers, plan, events)
+        plugin = Plugin(pytest, helpers, plan, events, watch)
         sys.argv[:] = ["pytest"] + args
         code = int(pytest.main(args, plugins=[plugin, hooks(pytest, plugin, needs)]))
         if code == NO_TESTS and plugin.share and plugin.over is None:
@@ -608,7 +643,7 @@ def main():
             events.write("end", id=plugin.ids.get(nodeid, nodeid), verdict="skipped", seconds=0, text="a plugin, or a conftest.py, had it not run")
         if os.path.exists(plan["coverage"]):
             free_of_place(plan["coverage"], helpers.here)
-    events.write("done", code=code)
+    events.write("done", code=code, setups=watch.setups())
     sys.exit(code)
 
 

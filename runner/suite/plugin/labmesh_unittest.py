@@ -9,11 +9,13 @@ import sys
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 import labmesh_events as helpers
+from labmesh_times import Stopwatch
 
 sys.path.remove(HERE)
 sys.path[0] = os.getcwd()
 
 import argparse
+import contextlib
 import copy
 import fnmatch
 import importlib
@@ -22,6 +24,7 @@ import itertools
 import traceback
 import unittest
 import warnings
+from collections.abc import Iterator
 
 
 def options(args):
@@ -60,7 +63,7 @@ def walk(path, pattern, packages=True, above=()):
             within = packages and os.path.exists(place(os.path.join(at, "__init__.py")))
             if os.path.islink(place(at)) and (not within or os.path.realpath(place(at)) in above):
                 continue
-            if not name.startswith(".") and name not in ("__pycache__", "node_modules") and not os.path.exists(place(os.path.join(at, "pyvenv.cfg"))):
+            if not name.startswith(".") and (within or name not in ("__pycache__", "node_modules")) and not os.path.exists(place(os.path.join(at, "pyvenv.cfg"))):
                 yield from walk(at, pattern, within, above)
         elif fnmatch.fnmatch(name, pattern) and unittest.loader.VALID_MODULE_NAME.match(name):
             yield os.path.normpath(at)
@@ -137,7 +140,7 @@ class Result(unittest.TextTestResult):
         self.quarantine = set(plan.get("quarantine", ()))
         self.open = None  # the newest test, whose class may still have something to tear down
         self.before = 0  # what had gone wrong when it began
-        self.began = 0
+        self.watch = Stopwatch(helpers.clock)
         self.tests = []  # with their names
         self.ended = {}  # name: [verdict, texts, seconds], from when it begins
         self.ran = False  # whether the open test did: one may have a run of its own that does nothing
@@ -180,7 +183,8 @@ class Result(unittest.TextTestResult):
         self.before = self.wrong() - said
         self.expect(name)
         self.host = test if id(test) in self.names else None
-        self.began = helpers.clock()
+        self.watch.skip()
+        self.watch.own = 0
         if self.unready and self.unready[0](test):
             self.ended[name][:2] = self.unready[1], [self.unready[2]]
         else:
@@ -205,7 +209,8 @@ class Result(unittest.TextTestResult):
             self.host = None
         if self.open:
             entry = self.ended[self.open]
-            entry[2] = helpers.clock() - self.began
+            self.watch.lap()
+            entry[2] = self.watch.own
             if self.fail_fast and entry[0] in ("failed", "error") and self.open not in self.quarantine:
                 self.shouldStop = True
         super().stopTest(test)
@@ -320,14 +325,15 @@ class Whole(unittest.BaseTestSuite):
 class Suite(unittest.TestSuite):
     """Says when what belongs to one test is over and what belongs to the next begins."""
 
-    _next = None
+    _last = _next = None
     _cleanup = False
 
-    def __init__(self, tests, claims, around, result):
-        """The tests come with their names, and around has the suites of some, by the ids of the tests."""
+    def __init__(self, tests, claims, around, result, every):
+        """The tests come with their names, and around has the suites of some, by the ids of the tests. Every is the whole suite."""
         super().__init__()
         self.all, self.claims, self.around, self.result = tests, claims, around, result
         claims.together = self.together
+        self.before = {id(test): before for (before, _), (test, _) in zip(every, every[1:])}
 
     def __iter__(self):
         """Each test when it is its turn, without those that others run by now. Those of a suite with a run of its own are left to it."""
@@ -369,15 +375,40 @@ class Suite(unittest.TestSuite):
                 own._tests = list(self.nested(some, depth + 1))
                 yield own
 
+    @contextlib.contextmanager
+    def timed(self, test: "unittest.TestCase | None", scope: str, what: str) -> "Iterator[None]":
+        """Is around what unittest does for the class or the module of a test. It counts for the test where that is their first."""
+        name, before = self.result.names.get(id(test), ""), type(self.before.get(id(test)))
+        if scope == "class":
+            holder, first = name.rpartition("::")[0], before is not type(test)
+        else:
+            holder, first = name.partition("::")[0], before.__module__ != type(test).__module__
+        self.result.watch.enter(holder, what, first)
+        try:
+            yield
+        finally:
+            self.result.watch.leave()
+
+    def _handleModuleFixture(self, test: unittest.TestCase, result: Result) -> None:
+        with self.timed(test, "module", "up"):
+            super()._handleModuleFixture(test, result)
+
+    def _handleClassSetUp(self, test: unittest.TestCase, result: Result) -> None:
+        with self.timed(test, "class", "up"):
+            super()._handleClassSetUp(test, result)
+        self._last = test
+
     def _tearDownPreviousClass(self, test, result):
-        super()._tearDownPreviousClass(test, result)
+        with self.timed(self._last, "class", "down"):
+            super()._tearDownPreviousClass(test, result)
         self._next = test
         if test is not None and self._get_previous_module(result) == type(test).__module__:
             result.settle()
             result.begin(test)
 
     def _handleModuleTearDown(self, result):
-        super()._handleModuleTearDown(result)
+        with self.timed(self._last, "module", "down"):
+            super()._handleModuleTearDown(result)
         result.settle()
         if self._next is not None:
             result.begin(self._next)
@@ -450,7 +481,7 @@ def main():
     if share:
         claims.know(every)
         helpers.list_all(plan, events, [name for _, name in every])
-    code = 0
+    code, setups = 0, {}
     if not plan.get("collect"):
         have = {name for _, name in tests}
         for name in plan.get("cases", ()):
@@ -464,15 +495,15 @@ def main():
                 if not sys.warnoptions:
                     warnings.simplefilter("default")  # as python3 -m unittest does: tests may count warnings
                 result.startTestRun()  # which modules may have replaced, to set up what all share
-                Suite(tests, claims, around, result)(result)
+                Suite(tests, claims, around, result, every)(result)
                 result.settle()
                 result.stopTestRun()
         except KeyboardInterrupt:
             events.write("interrupted", text="KeyboardInterrupt")
             events.write("done", code=130)
             raise
-        code = 0 if result.wasSuccessful() else 1
-    events.write("done", code=code)
+        code, setups = 0 if result.wasSuccessful() else 1, result.watch.setups()
+    events.write("done", code=code, setups=setups)
     sys.exit(code)
 
 

@@ -1,0 +1,43 @@
+package suite
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/labmesh/labmesh"
+)
+
+// starts are the seconds that tests took together, besides their own: a Go package to be built and linked, and in TestMain; a file or a
+// class of Python to be set up and torn down. Who divides the next run of the suite goes by them.
+type starts map[string]float64
+
+// Which of them a chunk tells.
+const (
+	startsBytesMax = labmesh.ResultBytesMax / 4
+	setupLeast     = 0.02 // seconds
+)
+
+// hasRoom reports whether the result of a chunk has room for one more.
+func (s starts) hasRoom(name string) bool {
+	const around = 24 // bytes for the number, and what stands around both
+	size := len(name) + around
+	for other := range s {
+		size += len(other) + around
+	}
+	return size <= startsBytesMax
+}
+
+// setUp notes what an interpreter took for what its tests share, the longest first.
+func (c *pyChunk) setUp(took starts) {
+	for _, name := range slices.SortedFunc(maps.Keys(took), func(a, b string) int { return cmp.Compare(took[b], took[a]) }) {
+		switch {
+		case took[name] < setupLeast:
+			return
+		case name == "":
+			c.shared = max(c.shared, took[name])
+		case c.starts.hasRoom(name):
+			c.starts[name] = max(c.starts[name], took[name])
+		}
+	}
+}
