@@ -27,10 +27,14 @@ import (
 type Result struct {
 	Suite   string       `json:"suite"`
 	Counts  suite.Counts `json:"counts"`
-	Errors  int          `json:"not_collected"`     // files
-	Stopped string       `json:"stopped,omitempty"` // why it ended before its end
-	Error   string       `json:"error,omitempty"`   // why there is no more to tell, as when nothing could be collected
+	Errors  int          `json:"not_collected"`                 // files
+	Files   []string     `json:"not_collected_files,omitempty"` // the first of them, which --last-failed goes by
+	Stopped string       `json:"stopped,omitempty"`             // why it ended before its end
+	Error   string       `json:"error,omitempty"`               // why there is no more to tell, as when nothing could be collected
 }
+
+// uncollectedBytesMax is for the names of files in a result. JSON may take six bytes for one.
+const uncollectedBytesMax = labmesh.ResultBytesMax / 8
 
 // What a suite prints while it runs.
 const (
@@ -84,6 +88,12 @@ func (r *Runner) Run(ctx context.Context, a worker.Attempt) labmesh.Outcome {
 func outcome(ctx context.Context, rep *run.Report, err error) labmesh.Outcome {
 	o := labmesh.Outcome{OK: err == nil && rep.OK() && rep.Counts.Total > 0, Cause: labmesh.CauseTests, Seconds: rep.Took.Seconds()}
 	result := Result{Suite: rep.ID, Counts: rep.Counts, Errors: len(rep.Errors), Stopped: rep.Stopped}
+	size := 0
+	for _, e := range rep.Errors {
+		if size += len(e.File) + len(`"",`); size <= uncollectedBytesMax {
+			result.Files = append(result.Files, e.File)
+		}
+	}
 	if err != nil {
 		result.Error = err.Error()
 	}

@@ -33,16 +33,31 @@ func (c *Choice) asks() bool { return c.LastFailed || c.FailedFirst || c.NewFirs
 
 // past is how the tests of a suite ended when they ran last.
 type past struct {
-	failed map[suiteCase]bool // false for those that ended well
+	last   map[suiteCase]lastRun
+	broken map[string]float64 // when files, or directories, could last not be collected
 	runs   string             // which runs are meant, in words
+}
+
+// lastRun is the newest run of a test.
+type lastRun struct {
+	failed bool
+	at     float64 // seconds since 1970
 }
 
 // suiteCase is a test as the ledger has it.
 type suiteCase struct{ file, name, params string }
 
+// of says how a case ended last. It has failed too where its file could not be collected since.
 func (p *past) of(c *suite.Case) (failed, known bool) {
-	failed, known = p.failed[suiteCase{c.File, c.Name, c.Params}]
-	return failed, known
+	last, known := p.last[suiteCase{c.File, c.Name, c.Params}]
+	for at := path.Clean(c.File); ; at = path.Dir(at) {
+		if p.broken[at] > last.at {
+			return true, known
+		}
+		if at == path.Dir(at) {
+			return last.failed, known
+		}
+	}
 }
 
 // choose leaves out cases and puts others first, as was asked.
@@ -124,10 +139,14 @@ const (
 FROM test_results AS r JOIN distributed_tasks AS t USING (task_id)
 WHERE r.framework = %s AND r.suite <> %s AND r.time > now()::TIMESTAMP - INTERVAL %d DAY AND coalesce(t.labels->>'repository', '') = %s
 GROUP BY r.suite ORDER BY ago`
-	pastCases = `SELECT r.file, r.name, coalesce(r.parameters, ''), r.verdict
+	pastCases = `SELECT r.file, r.name, coalesce(r.parameters, ''), r.verdict, epoch(r.time)
 FROM test_results AS r JOIN distributed_tasks AS t USING (task_id)
 WHERE r.framework = %s AND r.suite <> %s AND r.time > now()::TIMESTAMP - INTERVAL %d DAY AND coalesce(t.labels->>'repository', '') = %s%s
 QUALIFY row_number() OVER (PARTITION BY r.file, r.name, r.parameters ORDER BY r.log_index DESC, r.place DESC) = 1`
+	pastErrors = `SELECT file, epoch(max(end_time)) FROM (
+  SELECT unnest(t.result->>'$.not_collected_files[*]') AS file, t.end_time FROM distributed_tasks AS t
+  WHERE t.type = 'suite' AND t.end_time > now()::TIMESTAMP - INTERVAL %d DAY AND coalesce(t.labels->>'repository', '') = %s%s)
+WHERE file <> '' GROUP BY file`
 )
 
 // past asks the ledger how the tests ended when they ran last.
@@ -144,14 +163,24 @@ func (r *runner) past() (p past, err error) {
 	var only string
 	p.runs, only = nearest(runs.Rows, r.cfg.Task.Labels["branch"], r.cfg.Choice.By)
 	reply, err := r.cfg.Mesh.Query(r.link.work, api.QueryRequest{SQL: fmt.Sprintf(pastCases, quote(framework), quote(r.cfg.ID), historyDays, quote(repository), only), MaxRows: api.QueryRowsMax})
-	p.failed = make(map[suiteCase]bool, len(reply.Rows))
+	if err != nil {
+		return p, err
+	}
+	p.last = make(map[suiteCase]lastRun, len(reply.Rows))
 	for _, row := range reply.Rows {
-		if len(row) == 4 {
-			one, bad := suiteCase{asText(row[0]), asText(row[1]), asText(row[2])}, labmesh.TestVerdict(asText(row[3])).Bad()
-			if p.failed[one] = bad; r.cfg.Framework == Command { // there a file is a case
+		if len(row) == 5 {
+			one, last := suiteCase{asText(row[0]), asText(row[1]), asText(row[2])}, lastRun{labmesh.TestVerdict(asText(row[3])).Bad(), asNumber(row[4])}
+			if p.last[one] = last; r.cfg.Framework == Command { // there a file is a case
 				whole := suiteCase{file: one.file}
-				p.failed[whole] = p.failed[whole] || bad
+				p.last[whole] = lastRun{p.last[whole].failed || last.failed, last.at}
 			}
+		}
+	}
+	reply, err = r.cfg.Mesh.Query(r.link.work, api.QueryRequest{SQL: fmt.Sprintf(pastErrors, historyDays, quote(repository), only), MaxRows: api.QueryRowsMax})
+	p.broken = make(map[string]float64, len(reply.Rows))
+	for _, row := range reply.Rows {
+		if len(row) == 2 {
+			p.broken[path.Clean(asText(row[0]))] = asNumber(row[1])
 		}
 	}
 	return p, err

@@ -16,8 +16,10 @@ func TestWhatComesFirst(t *testing.T) {
 		file, name, _ := strings.Cut(id, "::")
 		cases = append(cases, suite.Case{ID: id, File: file, Name: name})
 	}
-	before := past{failed: map[suiteCase]bool{{"a", "1", ""}: false, {"a", "2", ""}: true, {"b", "1", ""}: false, {"c", "1", ""}: true}}
-	well := past{failed: map[suiteCase]bool{{"a", "1", ""}: false}}
+	passed, failed := lastRun{at: 10}, lastRun{failed: true, at: 10}
+	before := past{last: map[suiteCase]lastRun{{"a", "1", ""}: passed, {"a", "2", ""}: failed, {"b", "1", ""}: passed, {"c", "1", ""}: failed}}
+	well := past{last: map[suiteCase]lastRun{{"a", "1", ""}: passed}}
+	broken := past{last: before.last, broken: map[string]float64{"a": 9, "b": 11}}
 	for _, c := range []struct {
 		name   string
 		choice Choice
@@ -25,6 +27,7 @@ func TestWhatComesFirst(t *testing.T) {
 		want   string
 	}{
 		{"what failed last", Choice{LastFailed: true}, before, "a::2 c::1"},
+		{"and what did not load since it ran", Choice{LastFailed: true}, broken, "a::2 b::1 b::new c::1"},
 		{"where nothing did", Choice{LastFailed: true}, well, "a::1 a::2 b::1 b::new c::1 d::new"},
 		{"or nothing", Choice{LastFailed: true, OrNone: true}, well, ""},
 		{"failures first", Choice{FailedFirst: true}, before, "a::2 c::1 a::1 b::1 b::new d::new"},
