@@ -78,7 +78,7 @@ type Tests struct {
 	Args      []string  `json:"args,omitempty"`    // arguments for the framework
 	Command   []string  `json:"command,omitempty"` // of the framework command
 	Files     []string  `json:"files,omitempty"`   // for it
-	// TestFiles is how many files with tests there are, as far as is known. Where there are some, workers begin
+	// TestFiles is how many files with tests there are, as far as is known; one with many counts as several. Where there are some, workers begin
 	// with a part of the suite each, and the first of them to know them says which cases there are.
 	TestFiles int `json:"test_files,omitempty"`
 }

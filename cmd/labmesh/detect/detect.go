@@ -1,8 +1,8 @@
 package detect
 
 import (
-	"bufio"
 	"bytes"
+	"io"
 	"io/fs"
 	"iter"
 	"os"
@@ -167,14 +167,26 @@ func isDir(path string) bool {
 	return err == nil && info.IsDir()
 }
 
-// pythonTests counts the files with Python tests that a target is, or holds.
+// A file counts once for every testsEach tests in it. They are counted until the suite has countedEnough.
+const (
+	testsEach     = 3
+	countedEnough = 256
+)
+
+// pythonTests counts the files with Python tests that a target is, or holds, and those with many tests several times.
 func pythonTests(t target) (n int) {
+	count := func(file string) int {
+		if n >= countedEnough || t.node != "" {
+			return 1
+		}
+		return max(bytes.Count(head(file), []byte("def test"))/testsEach, 1)
+	}
 	if !t.dir {
-		return 1
+		return count(t.abs)
 	}
 	for file := range testFiles(t.abs, testFilesLooked) {
 		if name := filepath.Base(file); isPythonTest(name) && name != "conftest.py" || isForUnittest(file) {
-			n++
+			n += count(file)
 		}
 	}
 	return n
@@ -215,10 +227,9 @@ func head(path string) []byte {
 	if err != nil {
 		return nil
 	}
-	defer f.Close() // it is only read
-	text := make([]byte, testHeadBytes)
-	n, _ := bufio.NewReader(f).Read(text) // what could be read is looked at
-	return text[:n]
+	defer f.Close()                                         // it is only read
+	text, _ := io.ReadAll(io.LimitReader(f, testHeadBytes)) // what could be read is looked at
+	return text
 }
 
 // pytestFiles are the names by which a project has pytest find its test files.

@@ -38,7 +38,7 @@ type Suite struct {
 	Choose    []string // arguments of the framework that choose tests
 	Args      []string
 	Command   []string
-	Counted   int    // files with Python tests, as far as was looked
+	Counted   int    // files with Python tests, as far as was looked; one with many counts as several
 	Name      string // for people
 }
 
