@@ -197,3 +197,45 @@ func TestTheSecondRunOfASuiteKnowsItsTimes(t *testing.T) {
 		}
 	}
 }
+
+// TestASuiteGoesByItsLastRun: it begins on all slots where its few tests took long, and knows what failed or did not load.
+func TestASuiteGoesByItsLastRun(t *testing.T) {
+	t.Parallel()
+	pythonFor(t, "pytest")
+	n, dir := start(t, lab.Config{Nodes: 1, Slots: 2}).Nodes[0], t.TempDir()
+	write := func(name, text string) { must.Do(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600)) }
+	openings := func(rep suiteReport) int {
+		sql := "SELECT 1 FROM distributed_tasks WHERE task_id LIKE 'suite-" + rep.Suite + "-open-%'"
+		return len(must.Get(n.Client().Query(t.Context(), api.QueryRequest{SQL: sql}))(t).Rows)
+	}
+	const mended = "def test_mended(): pass\n"
+	write("test_a.py", "import time\ndef test_1(): time.sleep(.6)\ndef test_2(): time.sleep(.6)\ndef test_bad(): assert 0\n")
+	write("test_b.py", mended)
+	first := suiteRun(t, n, dir, 1)
+	write("test_b.py", "import missing\n"+mended)
+	if second := suiteRun(t, n, dir, 1); openings(first) != 1 || openings(second) != 2 {
+		t.Errorf("%d slots began at first, and then %d", openings(first), openings(second))
+	}
+	write("test_b.py", mended)
+	for _, want := range []string{"test_a.py::test_bad test_b.py::test_mended", "test_a.py::test_bad"} {
+		var ran []string
+		for _, c := range suiteRun(t, n, dir, 1, "--last-failed").Cases {
+			ran = append(ran, c.ID)
+		}
+		if strings.Join(ran, " ") != want {
+			t.Errorf("--last-failed ran %q, want %s", ran, want)
+		}
+	}
+}
+
+// TestOneShardIsOneInterpreter, however many tests there are: a plugin may judge the whole session.
+func TestOneShardIsOneInterpreter(t *testing.T) {
+	t.Parallel()
+	pythonFor(t, "pytest")
+	n, dir := start(t, lab.Config{Nodes: 1, Slots: 2}).Nodes[0], t.TempDir()
+	const text = "import pytest\nran = []\n@pytest.mark.parametrize('i', range(2100))\ndef test_it(i):\n    assert len(ran) == i\n    ran.append(i)\n"
+	must.Do(t, os.WriteFile(filepath.Join(dir, "test_a.py"), []byte(text), 0o600))
+	if rep := suiteRun(t, n, dir, 0, "--shards", "1"); rep.Counts.Passed != 2100 || rep.Chunks != 1 {
+		t.Errorf("%+v in %d chunks", rep.Counts, rep.Chunks)
+	}
+}

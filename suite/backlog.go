@@ -97,9 +97,12 @@ func (b *backlog) inOrder(which func(*item) bool) (items []*item) {
 			}
 		}
 	}
-	slices.SortFunc(items, func(x, y *item) int { return cmp.Compare(x.number, y.number) })
+	slices.SortFunc(items, inSuite)
 	return items
 }
+
+// inSuite orders cases as they were collected.
+func inSuite(a, b *item) int { return cmp.Compare(a.number, b.number) }
 
 // retry has cases be tried again.
 func (b *backlog) retry(items ...*item) {

@@ -52,6 +52,9 @@ type Options struct {
 	Overhead float64 // seconds that a chunk takes besides its cases, until it is known; 0 for a usual one
 	Start    float64 // seconds that each file of a chunk takes before its first case, where nobody knows; 0 where files have no start of their own
 
+	// Setups are the seconds that files, and classes as file::Class, take to set up and tear down in each interpreter that runs some of their cases.
+	Setups map[string]float64
+
 	// Divisible says that chunks under way can give back cases that they have not begun.
 	Divisible bool
 

@@ -1,7 +1,6 @@
 package suite
 
 import (
-	"cmp"
 	"math"
 	"slices"
 	"time"
@@ -42,7 +41,7 @@ type opening struct {
 
 // newChunk makes a chunk of items. They are in the order in which they were collected: what one leaves behind may matter to another.
 func newChunk(w *worker, items []*item, try int) *chunk {
-	slices.SortFunc(items, func(a, b *item) int { return cmp.Compare(a.number, b.number) })
+	slices.SortFunc(items, inSuite)
 	c := &chunk{Chunk: Chunk{Worker: w.id, Try: try}, worker: w, items: items, left: make(map[*item]float64, len(items))}
 	for _, it := range items {
 		c.Cases = append(c.Cases, it.Case)
@@ -86,8 +85,9 @@ func (c *chunk) guess(times *estimate.Times, now time.Time) {
 	}
 	c.guessed, c.rest = now, 0
 	for it := range c.left {
-		c.left[it] = times.Of(it.Case.work()).Seconds
-		c.rest += c.left[it]
+		it.guess = times.Of(it.Case.work()).Seconds
+		c.left[it] = it.guess
+		c.rest += it.guess
 	}
 	for _, start := range c.starts {
 		c.rest += start

@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"unicode/utf8"
@@ -21,6 +22,8 @@ func (p *plan) fill(s slot) (items []*item, try int) {
 		return nil, 0
 	}
 	switch {
+	case s.grows() && q.opts.Together != "":
+		return p.wholeOnward(s), 1
 	case s.grows():
 		return p.onward(s), 1
 	case q.opts.Parallel == 1 && q.opts.Divisible && q.opts.Together == "":
@@ -111,6 +114,18 @@ func (f *filler) take(it *item) bool {
 	return true
 }
 
+// takeAll takes all of items, or none.
+func (f *filler) takeAll(items []*item) bool {
+	before := *f
+	for _, it := range items {
+		if !f.take(it) {
+			*f = before
+			return false
+		}
+	}
+	return true
+}
+
 // configBytes is how many bytes a case takes in the JSON of a config, or a few more.
 func configBytes(c *Case) int {
 	name := c.ID
@@ -161,6 +176,33 @@ func (p *plan) whole(s slot) []*item {
 	return f.items
 }
 
+// wholeOnward fills what an interpreter under way is to run with whole groups that come after all that it has. Where times are known
+// it gets its share at once, the longest groups first; else the next ones, so that it can go on from there.
+func (p *plan) wholeOnward(s slot) []*item {
+	first := map[*group]int{}
+	order := slices.DeleteFunc(p.q.backlog.by((*group).total), func(g *group) bool {
+		first[g] = slices.MinFunc(g.waiting, inSuite).number
+		return first[g] <= s.last.reach()
+	})
+	goal, planned := p.rest(), p.sure >= sureLeast
+	if !planned {
+		goal, _ = p.goal(s)
+		slices.SortFunc(order, func(a, b *group) int { return cmp.Compare(first[a], first[b]) })
+	}
+	f := &filler{goal: math.Inf(1), room: askBytesMax}
+	for _, g := range order {
+		if len(f.items) == 0 || f.seconds+g.seconds/2 <= goal*s.w.Speed() {
+			if f.takeAll(g.waiting) {
+				continue
+			}
+		}
+		if !planned {
+			break
+		}
+	}
+	return f.items
+}
+
 // onward fills what an interpreter under way is to run after all that it has: cases that come later in the suite, in their order. One that
 // takes a large part of the time that is left comes first, and what is before it is for others.
 func (p *plan) onward(s slot) []*item {
@@ -176,16 +218,22 @@ func (p *plan) onward(s slot) []*item {
 			longest = i
 		}
 	}
+	reach := 0 // of later: so many are to be taken, however long they take
 	switch it := later[longest]; {
 	case p.urgent(it) && p.passes(s, later[:longest], it):
 		later = later[longest:]
 	case p.urgent(it): // nothing is to come between
-		later, goal = later[:longest+1], math.Inf(1)
+		reach, goal = longest+1, 0
 	case it.sure: // there is to be time for it
 		goal = max(min(goal, p.rest()-it.guess/s.w.Speed()), growLeast)
 	}
-	f := &filler{goal: goal * s.w.Speed(), room: askBytesMax}
-	for _, it := range later {
+	n, seconds := 0, 0.0
+	for n < len(later) && (n < max(reach, 1) || seconds+later[n].guess <= goal*s.w.Speed()) {
+		seconds += later[n].guess
+		n++
+	}
+	f := &filler{goal: math.Inf(1), room: askBytesMax}
+	for _, it := range later[:seam(later, n, (min(seamShare*p.rest(), chunkSecondsMax)-s.free)*s.w.Speed()-seconds)] {
 		if !f.take(it) {
 			break
 		}
@@ -214,7 +262,7 @@ func (p *plan) passes(s slot, over []*item, urgent *item) bool {
 // urgent reports whether a case takes so large a part of what is left for all that it is not to wait for its turn.
 func (p *plan) urgent(it *item) bool {
 	seconds := it.guess / p.q.workers[0].Speed()
-	return it.sure && seconds >= urgentLeast && seconds*urgentPart >= p.rest()
+	return it.sure && it.guess > it.bond && seconds >= urgentLeast && seconds*urgentPart >= p.rest()
 }
 
 // regular fills a chunk: with the longest case that waits and may run there,
@@ -263,6 +311,7 @@ func (p *plan) regular(s slot) []*item {
 			}
 		}
 	}
+	f.complete(p.q.backlog.groups)
 	if p.waits-f.seconds < crumbs*s.start()*s.w.Speed() { // crumbs
 		f.goal = math.Inf(1)
 		taken := make(map[*item]bool, len(f.items))

@@ -197,7 +197,7 @@ func (m *model) open() {
 			slots = append(slots, w)
 		}
 	}
-	for i, s := range suite.Openings(len(slots), m.files, m.part) {
+	for i, s := range suite.Openings(len(slots), m.files, 0, m.part) {
 		w := slots[i]
 		r := &running{Chunk: *m.q.Opened(w.ID, s, m.clock()), at: w, begun: true, src: suite.Source{Task: labmesh.TaskID(fmt.Sprint("o", i)), Attempt: 1, Worker: w.ID}}
 		if r.opened = true; s.Parts > 1 {

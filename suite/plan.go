@@ -22,6 +22,8 @@ const (
 	growsFor     = 5 * time.Minute
 	shareGrowing = 2.0
 	growLeast    = 0.4
+	// seamShare is how many times its share of all that is left it may get, to come to the end of a file.
+	seamShare = 1.2
 	// chunkWorth is how many times its overhead a chunk takes, at least.
 	chunkWorth = 2.5
 	// wholeGroups is the part of a chunk that is filled with whole groups before

@@ -57,6 +57,9 @@ func New(cases []Case, opts Options) *Queue {
 			q.backlog.wait(it)
 		}
 	}
+	if opts.Divisible {
+		bind(q.verdicts.items, opts.Setups)
+	}
 	if opts.Together == "" && opts.Start == 0 {
 		q.backlog.samples = sample(q.verdicts.items)
 	}
@@ -111,7 +114,7 @@ func (q *Queue) Opened(id labmesh.WorkerID, s Share, now time.Time) *Chunk {
 		}
 	}
 	c := newChunk(q.meet(id), items, 1)
-	c.blind, c.share, c.lingers, c.grows = true, s, s != all, q.opts.divisible()
+	c.blind, c.share, c.lingers, c.grows = true, s, s != all, q.opts.Divisible
 	q.hand(c, now)
 	return &c.Chunk
 }
@@ -176,13 +179,16 @@ func (q *Queue) Recorded(id ChunkID, src Source, from int, cases []labmesh.TestC
 		return false
 	}
 	q.Started(id, now)
-	files, ran := len(c.starts), c.ran
+	files, ran, first := len(c.starts), c.ran, c.seen == 0
 	for i, tc := range cases {
 		if from+i < c.seen {
 			continue // sent twice
 		}
 		c.seen++
 		q.record(c, src, tc)
+	}
+	if first && c.seen > 0 {
+		c.worker.began(c, now)
 	}
 	if q.times.Runs() < runsTell {
 		for _, one := range q.out.chunks {

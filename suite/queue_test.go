@@ -409,7 +409,7 @@ func TestAnIdleInterpreterMakesRoomForAChunkThatWaits(t *testing.T) {
 	t.Parallel()
 	q := suite.New(casesOf("a", "b", "c"), suite.Options{Divisible: true})
 	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 2, Speed: 1}})
-	shares := suite.Openings(2, 100, false)
+	shares := suite.Openings(2, 100, 0, false)
 	q.Opened("w1", shares[0], start) // it has all cases, and gets no slot
 	idle := q.Opened("w1", shares[1], start)
 	q.Started(idle.ID, start)

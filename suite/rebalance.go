@@ -202,41 +202,55 @@ func (c *chunk) takes(ids []string) (seconds float64) {
 	return seconds
 }
 
+// spare are the cases that a chunk can give back: not the one that runs, nor those that its worker alone has.
+func (c *chunk) spare() []*item {
+	left := slices.DeleteFunc(slices.Clone(c.items), func(it *item) bool { _, left := c.left[it]; return !left })
+	return slices.DeleteFunc(left[min(len(left), 1):], func(it *item) bool { return it.only })
+}
+
 // later are the last cases of a chunk that take so many seconds at speed 1, as far as they come after a place in the suite.
-func (c *chunk) later(seconds float64, after int) (ids []string) {
-	bytes := 0
-	for _, it := range slices.Backward(c.items) {
-		guess, left := c.left[it]
-		if bytes += len(it.Case.ID); bytes > askBytesMax {
-			break
-		}
-		if left && guess <= seconds && !it.only && it.number > after {
-			seconds -= guess
-			ids = append(ids, it.Case.ID)
+func (c *chunk) later(seconds float64, after int) []string {
+	var items []*item
+	for _, it := range slices.Backward(c.spare()) {
+		if it.guess <= seconds && it.number > after {
+			seconds -= it.guess
+			items = append(items, it)
 		}
 	}
-	return ids
+	slices.SortFunc(items, inSuite)
+	items = worthLeaving(items)
+	slices.Reverse(items)
+	return asked(items)
 }
 
 // beyond are the cases of a chunk that come after those which it does in so many seconds at speed 1, or from the first urgent one on, as far as
 // they come after a place in the suite.
-func (c *chunk) beyond(seconds float64, after int, urgent func(*item) bool) (ids []string) {
-	bytes, begun := 0, false
-	for _, it := range c.items {
-		guess, left := c.left[it]
-		if !left {
-			continue
+func (c *chunk) beyond(seconds float64, after int, urgent func(*item) bool) []string {
+	items, more := c.spare(), seconds
+	seconds -= c.rest
+	for _, it := range items {
+		seconds += it.guess // so what it keeps anyway is taken off
+	}
+	at := slices.IndexFunc(items, func(it *item) bool {
+		if seconds -= it.guess; urgent(it) {
+			seconds, more = -1, 0
 		}
-		if seconds -= guess; begun && urgent(it) {
-			seconds = -1
+		return seconds < 0 && it.number > after
+	})
+	if at < 0 {
+		return nil
+	}
+	return asked(items[seam(items, at, more):])
+}
+
+// asked are the ids of as many cases as a chunk is asked about at once.
+func asked(items []*item) (ids []string) {
+	bytes := 0
+	for _, it := range items {
+		if bytes += len(it.Case.ID); bytes > askBytesMax {
+			break
 		}
-		if begun && seconds < 0 && !it.only && it.number > after {
-			if bytes += len(it.Case.ID); bytes > askBytesMax {
-				break
-			}
-			ids = append(ids, it.Case.ID)
-		}
-		begun = true // it keeps the one that runs
+		ids = append(ids, it.Case.ID)
 	}
 	return ids
 }

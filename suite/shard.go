@@ -96,13 +96,13 @@ func unsteady(id string) bool {
 
 // Openings are the shares that slots begin with before anybody knows the cases. One begins with the suite at its first case. The others
 // collect it, and take over parts that are further on as soon as it is known what there is. Where a suite has few files nobody else
-// begins: it may be over before others have loaded their interpreters. Of a suite that is to run in part, or in another order, nobody runs a
+// begins: it may be over before others have loaded their interpreters, unless it is known to keep so many slots busy. Of a suite that is to run in part, or in another order, nobody runs a
 // test before it is known what there is.
-func Openings(slots, files int, part bool) []Share {
+func Openings(slots, files, busy int, part bool) []Share {
 	if slots == 0 || files == 0 {
 		return nil
 	}
-	n := min(slots, files/filesEach)
+	n := min(slots, max(files/filesEach, busy))
 	if n < 2 || n <= slots/2 {
 		n = 1
 	}

@@ -27,6 +27,7 @@ type item struct {
 	struck  []labmesh.WorkerID // where
 	losses  int                // chunks that the mesh could not run
 	guess   float64            // estimated seconds at speed 1
+	bond    float64            // seconds that are set up twice where it runs in another interpreter than the case before it
 	sure    bool               // the estimate comes from its own history
 	moved   bool               // it was taken back from a chunk that waited, for another worker: once is enough
 	gauge   bool               // the estimate is good enough to tell a worker's speed by

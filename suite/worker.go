@@ -26,6 +26,14 @@ type worker struct {
 	aside    time.Time // it gets nothing until then
 }
 
+// began learns from the first record of a chunk that a start takes longer than was thought, as for fixtures that all tests share. Else
+// more interpreters would be started before any has ended. One that began without cases may have waited for them.
+func (w *worker) began(c *chunk, now time.Time) {
+	if c.starts == nil && (!c.blind || c.share == all) {
+		w.start.Seconds = max(w.start.Seconds, min(now.Sub(c.started).Seconds()-c.ran, overheadMost))
+	}
+}
+
 // ended learns from the end of a chunk.
 func (w *worker) ended(c *chunk, end End, now time.Time) {
 	// The start of a chunk cannot be told from the start of its first file, where files have one.

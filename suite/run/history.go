@@ -18,14 +18,15 @@ const (
 	filesInQuery = 200
 )
 
-// recentTimes asks for the speed of each worker, in rows without a file, and for the usual time of each case.
+// recentTimes asks for the speed of each worker, in rows without a file, and for the usual time of each case. Of two that is the
+// shorter: a case that came first in an interpreter has paid for what others need too.
 const recentTimes = `WITH recent AS (
   SELECT file, name, coalesce(parameters, '') AS parameters, worker_id, seconds,
     row_number() OVER (PARTITION BY file, name, parameters ORDER BY log_index DESC) AS n
   FROM test_results
   WHERE verdict IN ('passed', 'failed', 'xfailed', 'xpassed') AND seconds >= 0 AND framework = %s AND time > now()::TIMESTAMP - INTERVAL %d DAY%s
   QUALIFY n <= %d),
-mid AS (SELECT file, name, parameters, median(seconds) AS m FROM recent GROUP BY ALL)
+mid AS (SELECT file, name, parameters, quantile_disc(seconds, 0.5) AS m FROM recent GROUP BY ALL)
 SELECT NULL AS file, worker_id AS name, '' AS parameters, sum(m) / sum(seconds) AS m
 FROM recent JOIN mid USING (file, name, parameters) WHERE seconds >= 0.005 GROUP BY worker_id HAVING count(*) >= %d
 UNION ALL SELECT file, name, parameters, m FROM mid`
@@ -34,7 +35,8 @@ UNION ALL SELECT file, name, parameters, m FROM mid`
 const goTests = ` AND name NOT LIKE '%%/%%'
     AND task_id IN (SELECT task_id FROM distributed_tasks WHERE type = 'test' AND coalesce(labels->>'repository', '') = %s)`
 
-// What the Go packages of a repository took before their first test, as chunks have told. It is the lower quartile: the
+// What the Go packages of a repository took before their first test, and its Python files and classes to be set up, as chunks have told.
+// It is the lower quartile: the
 // first run on a machine compiles everything, and says little of the next.
 const (
 	packageStart = 1.0 // seconds, where nobody has
@@ -44,34 +46,72 @@ WHERE t.type = 'test' AND t.end_time > now()::TIMESTAMP - INTERVAL %d DAY AND t.
   AND coalesce(t.labels->>'repository', '') = %s GROUP BY ALL`
 )
 
+// Questions about the newest chunks of a repository that had the same name and ran tests.
+const (
+	earlierChunks = `WITH chunks AS (SELECT labels, result, end_time FROM distributed_tasks
+  WHERE type = 'test' AND starts_with(name, %s) AND coalesce(labels->>'repository', '') = %s AND (result->>'passed') <> '0'
+  ORDER BY end_time DESC LIMIT %d) `
+	// sharedTimes is what the fixtures of their session took.
+	sharedTimes = `SELECT median(coalesce((result->>'shared_seconds')::DOUBLE, 0)) FROM chunks`
+	// slotsBusy is how many slots the tests of their last run would keep busy for half a second.
+	slotsBusy = `SELECT least(count(*), coalesce(sum(seconds), 0) * 2) FROM test_results WHERE suite = (SELECT arg_max(labels->>'suite', end_time) FROM chunks)`
+)
+
 // history is what the ledger knows of earlier runs. Without it a suite runs too, only less well planned.
 type history struct {
 	seconds map[estimate.Work]float64
 	speeds  map[labmesh.WorkerID]float64
-	starts  map[string]float64 // of Go packages
+	starts  map[string]float64 // of Go packages, and of files and classes of Python
+	shared  float64            // seconds for the fixtures of a session, in each interpreter
 	err     error
 }
 
-// askHistory returns a function that gives the history of the cases, once they are known. That of a Go suite is looked up
-// during the collection: none of its tests runs before it is there.
+// askHistory returns a function that gives the history of the cases, once they are known. What does not depend on them is looked up
+// during the collection, and of a Go suite that is all: none of its tests runs before it is there.
 func (l *link) askHistory() func([]suite.Case) history {
-	if l.cfg.Framework != Go {
-		return func(cases []suite.Case) history { return l.readTimes(inFiles(cases)) }
-	}
 	answer := make(chan history, 1)
 	l.jobs.Go(func() {
-		repository := quote(l.cfg.Task.Labels["repository"])
-		h := l.readTimes(fmt.Sprintf(goTests, repository))
-		reply, _ := l.cfg.Mesh.Query(l.work, api.QueryRequest{SQL: fmt.Sprintf(started, packageDays, repository), MaxRows: api.QueryRowsMax}) // without an answer the run will show it
-		h.starts = make(map[string]float64, len(reply.Rows))
-		for _, row := range reply.Rows {
-			if len(row) == 2 {
-				h.starts[asText(row[0])] = asNumber(row[1])
-			}
+		var h history
+		if l.cfg.Framework == Go {
+			h = l.readTimes(fmt.Sprintf(goTests, quote(l.cfg.Task.Labels["repository"])))
 		}
+		h.starts, h.shared = l.readStarts(), l.readNumber(sharedTimes)
 		answer <- h
 	})
-	return func([]suite.Case) history { return <-answer }
+	return func(cases []suite.Case) history {
+		if l.cfg.Framework == Go {
+			return <-answer
+		}
+		h, known := l.readTimes(inFiles(cases)), <-answer
+		h.starts, h.shared = known.starts, known.shared
+		return h
+	}
+}
+
+// readStarts looks up what packages, files and classes take besides their tests.
+func (l *link) readStarts() map[string]float64 {
+	sql := fmt.Sprintf(started, packageDays, quote(l.cfg.Task.Labels["repository"]))
+	reply, _ := l.cfg.Mesh.Query(l.work, api.QueryRequest{SQL: sql, MaxRows: api.QueryRowsMax}) // without an answer the run will show it
+	starts := make(map[string]float64, len(reply.Rows))
+	for _, row := range reply.Rows {
+		if len(row) == 2 {
+			starts[asText(row[0])] = asNumber(row[1])
+		}
+	}
+	return starts
+}
+
+// readNumber answers a question about the earlier chunks of a Python suite of the same name; 0 where nobody knows.
+func (l *link) readNumber(question string) float64 {
+	if l.cfg.Framework != Pytest && l.cfg.Framework != Unittest {
+		return 0
+	}
+	chunks := fmt.Sprintf(earlierChunks, quote(strings.TrimSuffix(TaskName(l.cfg.Name+", "), "…")), quote(l.cfg.Task.Labels["repository"]), historyRuns)
+	reply, err := l.cfg.Mesh.Query(l.work, api.QueryRequest{SQL: chunks + question})
+	if err != nil || len(reply.Rows) != 1 || len(reply.Rows[0]) != 1 {
+		return 0
+	}
+	return asNumber(reply.Rows[0][0])
 }
 
 // readTimes looks up what the cases took that a condition chooses, and how fast the workers were at them.
@@ -104,7 +144,8 @@ func (r *runner) recall(cases []suite.Case, h history) (start float64) {
 			cases[i].Seconds = max(s, 1e-4)
 			r.history++
 		}
-		if cases[i].Start = h.starts[c.File]; cases[i].Start > 0 {
+		if r.cfg.Framework == Go && h.starts[c.File] > 0 {
+			cases[i].Start = h.starts[c.File]
 			starts.Took(estimate.Work{Group: c.File}, cases[i].Start)
 		}
 	}

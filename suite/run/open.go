@@ -42,10 +42,14 @@ func (t *told) list() []suite.Case {
 // What is to be known of a case before it runs would be missing there.
 func (c *collector) open() {
 	cfg := c.link.cfg
-	if cfg.Framework != Pytest && cfg.Framework != Unittest || cfg.Attempt > 1 || cfg.CollectOnly || cfg.Quarantine != nil || cfg.Shards.Parallel > 0 || cfg.Together != "" {
+	if cfg.Framework != Pytest && cfg.Framework != Unittest || cfg.Attempt > 1 || cfg.CollectOnly || cfg.Quarantine != nil {
 		return
 	}
 	part := cfg.FailFast || cfg.Shards.Part > 0 || cfg.Choice.any() // the first test to run is known when all are
+	alone := cfg.Shards.Parallel == 1
+	if cfg.Shards.Parallel > 1 || alone && part {
+		return // an interpreter that waits for its tests would count as a piece
+	}
 	var slots []labmesh.WorkerID
 	fastest := slices.SortedFunc(slices.Values(c.fleet.usable), func(a, b suite.Worker) int {
 		return cmp.Or(cmp.Compare(c.fleet.busy[a.ID], c.fleet.busy[b.ID]), cmp.Compare(b.Gauged, a.Gauged))
@@ -55,19 +59,32 @@ func (c *collector) open() {
 			slots = append(slots, w.ID)
 		}
 	}
-	for i, share := range suite.Openings(len(slots), cfg.TestFiles, part) {
-		o := &opening{worker: slots[i], share: share}
-		o.id, o.heard = c.link.cfg.taskID(fmt.Sprintf("open-%d", i+1)), time.Now()
-		c.opened = append(c.opened, o)
-		conf := chunkConfig{Suite: c.link.cfg.ID, Framework: c.link.cfg.Framework, Share: &share, Paths: c.link.cfg.Paths, Args: slices.Concat(c.link.cfg.Select, c.link.cfg.Args), Timeout: c.link.cfg.CaseTimeout.Seconds(), Try: 1,
-			FailFast: cfg.FailFast && cfg.Retries == 0}
-		s := c.link.cfg.spec(conf, fmt.Sprintf("%s, opening %d", c.link.cfg.Name, i+1))
-		s.TaskID, s.MaxAttempts = o.id, 1
-		s.Requirements.WorkerID = o.worker
-		c.link.submit(s, func(err error) { c.refused(o, err) })
+	if alone {
+		slots = slots[:min(len(slots), 1)]
+	}
+	part = part || cfg.Together != "" && !alone
+	c.begin(slots, suite.Openings(len(slots), cfg.TestFiles, 0, part))
+	if n := len(c.opened); n > 0 && n < len(slots) {
+		c.begin(slots, suite.Openings(len(slots), cfg.TestFiles, int(c.link.readNumber(slotsBusy)), part))
 	}
 	if len(c.opened) == 1 { // it may be over soon
 		c.others.ask(c.opened[0].worker, nil)
+	}
+}
+
+// begin submits an opening for each share that has none yet.
+func (c *collector) begin(slots []labmesh.WorkerID, shares []suite.Share) {
+	cfg := c.link.cfg
+	for i := len(c.opened); i < len(shares); i++ {
+		o := &opening{worker: slots[i], share: shares[i]}
+		o.id, o.heard = cfg.taskID(fmt.Sprintf("open-%d", i+1)), time.Now()
+		c.opened = append(c.opened, o)
+		conf := chunkConfig{Suite: cfg.ID, Framework: cfg.Framework, Share: &o.share, Paths: cfg.Paths, Args: slices.Concat(cfg.Select, cfg.Args), Timeout: cfg.CaseTimeout.Seconds(), Try: 1,
+			FailFast: cfg.FailFast && cfg.Retries == 0}
+		s := cfg.spec(conf, fmt.Sprintf("%s, opening %d", cfg.Name, i+1))
+		s.TaskID, s.MaxAttempts = o.id, 1
+		s.Requirements.WorkerID = o.worker
+		c.link.submit(s, func(err error) { c.refused(o, err) })
 	}
 }
 

@@ -117,11 +117,13 @@ func (r *runner) all(ctx context.Context) error {
 		return err
 	}
 	cases = r.choose(cases)
-	start := r.recall(cases, historyOf(cases))
+	before := historyOf(cases)
+	start := r.recall(cases, before)
 	r.queue = suite.New(cases, suite.Options{
-		Retries: r.cfg.Retries, FailFast: r.cfg.FailFast, MaxFail: r.cfg.MaxFail, Parallel: r.cfg.Shards.Parallel, Overhead: r.collector.overhead, Together: r.cfg.Together,
+		Retries: r.cfg.Retries, FailFast: r.cfg.FailFast, MaxFail: r.cfg.MaxFail, Parallel: r.cfg.Shards.Parallel, Overhead: r.collector.overhead + before.shared, Together: r.cfg.Together,
 		Divisible:   r.cfg.Framework == Pytest || r.cfg.Framework == Unittest,
 		Start:       start,
+		Setups:      before.starts,
 		Quarantined: func(id string) bool { return r.cfg.Quarantine.Holds(id, r.link.began) },
 	})
 	if r.cfg.CollectOnly {

@@ -1,0 +1,67 @@
+package suite_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/labmesh/labmesh/internal/must"
+	"github.com/labmesh/labmesh/suite"
+)
+
+// withSetUp is a suite whose times are known, and of which the first case of each file has the time of its set-up.
+func withSetUp(files, cases int, setup, each float64) (list []suite.Case, truths map[string]truth, setups map[string]float64) {
+	truths, setups = map[string]truth{}, map[string]float64{}
+	for f := range files {
+		for i := range cases {
+			one := suite.Case{File: fmt.Sprintf("test_%02d.py", f), Name: fmt.Sprint("test_", i), Seconds: each}
+			if one.ID = one.File + "::" + one.Name; i == 0 {
+				one.Seconds += setup
+			}
+			list, truths[one.ID], setups[one.File] = append(list, one), truth{seconds: each}, setup
+		}
+	}
+	return list, truths, setups
+}
+
+// TestAFileIsSetUpAgainOnlyWhereThatIsWorthIt: its fixtures may take longer than all its tests.
+func TestAFileIsSetUpAgainOnlyWhereThatIsWorthIt(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		files, cases, slots int
+		setup, each         float64 // seconds
+		begins              int     // how often a file is set up
+		within              float64 // seconds
+	}{
+		"quick tests":              {6, 20, 2, 1.5, 0.02, 6, 6.5},
+		"on more slots":            {12, 20, 4, 1.5, 0.02, 12, 6.5},
+		"one file":                 {1, 100, 2, 2, 0.01, 1, 3.5},
+		"tests that are worth it":  {1, 100, 2, 1, 0.2, 2, 12.5},
+		"more files than are even": {5, 20, 2, 2, 0.02, 5, 8},
+	} {
+		list, truths, setups := withSetUp(c.files, c.cases, c.setup, c.each)
+		m := &model{q: suite.New(list, suite.Options{Divisible: true, Setups: setups}), cases: truths, workers: machines(0.35, 1), latency: 0.01, files: 100, ahead: 0.35,
+			start: func(string) float64 { return c.setup }}
+		m.workers[0].Slots = c.slots
+		if must.Do(t, m.run()); m.begins != c.begins || m.now > c.within {
+			t.Errorf("%s: %d set-ups in %.2f s, want %d within %g s", name, m.begins, m.now, c.begins, c.within)
+		}
+	}
+}
+
+// TestInterpretersThatHaveCollectedTakeWholeFiles, where tests are to stay together: no other need be started.
+func TestInterpretersThatHaveCollectedTakeWholeFiles(t *testing.T) {
+	t.Parallel()
+	for _, known := range []bool{false, true} {
+		list, truths, _ := withSetUp(10, 20, 0, 0.1)
+		for i := range list {
+			if !known {
+				list[i].Seconds = 0
+			}
+		}
+		m := &model{q: suite.New(list, suite.Options{Divisible: true, Together: suite.File}), cases: truths, workers: machines(2, 1, 1), latency: 0.01, files: 100, ahead: 2, part: true,
+			start: func(string) float64 { return 0 }}
+		if must.Do(t, m.run()); m.begins != 10 || len(m.chunks) != 2 || m.behind > 0 || m.now > 11 {
+			t.Errorf("times known: %t: %d pieces of files in %d chunks, %d cases out of order, %.2f s", known, m.begins, len(m.chunks), m.behind, m.now)
+		}
+	}
+}
