@@ -2,6 +2,7 @@ package suite_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/labmesh/labmesh/internal/must"
@@ -63,5 +64,22 @@ func TestInterpretersThatHaveCollectedTakeWholeFiles(t *testing.T) {
 		if must.Do(t, m.run()); m.begins != 10 || len(m.chunks) != 2 || m.behind > 0 || m.now > 11 {
 			t.Errorf("times known: %t: %d pieces of files in %d chunks, %d cases out of order, %.2f s", known, m.begins, len(m.chunks), m.behind, m.now)
 		}
+	}
+}
+
+// TestALongCaseIsLeftToWhoEndsItSooner, also where it is more than half of what is left: no test can be split.
+func TestALongCaseIsLeftToWhoEndsItSooner(t *testing.T) {
+	t.Parallel()
+	list := casesOf("a", "b", "c")
+	for i, seconds := range []float64{15, 14, 3} {
+		list[i].Seconds = seconds
+	}
+	q := suite.New(list, suite.Options{Divisible: true})
+	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
+	c := q.Opened("w1", suite.Openings(1, 1, 0, false)[0], start)
+	q.Started(c.ID, start)
+	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 2, Speed: 1}})
+	if orders := q.Next(start); len(orders) != 1 || !slices.Equal(orders[0].Cases, []string{"f.py::b", "f.py::c"}) {
+		t.Errorf("%+v", orders)
 	}
 }

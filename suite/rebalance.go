@@ -28,8 +28,10 @@ const (
 	keepsPlaced = 24 * time.Hour
 	// freshStarts is how many times what a start takes a chunk has run that is not fresh any more: it has collected, and run cases for as long.
 	freshStarts = 2.0
-	// askBytesMax is for the names of the cases that a chunk is asked about at once.
+	// askBytesMax is for the names of the cases that a chunk is asked to take on at once.
 	askBytesMax = 100 << 10
+	// overPart is the part of what another slot has to do that a case may take which is left to an idle one.
+	overPart = 0.85
 	// keepPart is for how many parts of its share a slot keeps work that has the whole suite, when others are ready: the rest is dealt out in order.
 	keepPart = 2
 
@@ -162,15 +164,16 @@ func (r rebalance) leave(from, to *slot, slots []slot) (o Order, ok bool) {
 		return o, false
 	}
 	o = Order{Release: c.ID}
+	over := max(overPart*(1+to.w.Speed()/from.w.Speed()), 1) // with a case of so many times its share, to still ends before from would
 	switch whole := c.blind && c.share == all; {
 	case whole && to.grows() && seconds > growLeast:
 		o.Cases = c.beyond(from.free*from.w.Speed()/float64(keepPart*len(slots)), to.last.reach(), r.plan.urgent)
 	case to.grows():
-		o.Cases = c.later(seconds, to.last.reach())
+		o.Cases = c.later(seconds, over, to.last.reach())
 	case whole:
-		o.Cases = c.later(max(seconds, spread(from, slots)), -1)
+		o.Cases = c.later(max(seconds, spread(from, slots)), over, -1)
 	default:
-		o.Cases = c.later(seconds, -1)
+		o.Cases = c.later(seconds, over, -1)
 	}
 	if len(o.Cases) == 0 || !to.grows() && c.takes(o.Cases)/from.w.Speed() < max(divideWorth, crumbs*to.start()) {
 		return o, false
@@ -209,18 +212,17 @@ func (c *chunk) spare() []*item {
 }
 
 // later are the last cases of a chunk that take so many seconds at speed 1, as far as they come after a place in the suite.
-func (c *chunk) later(seconds float64, after int) []string {
+// One of them may take over times what is left of that.
+func (c *chunk) later(seconds, over float64, after int) []string {
 	var items []*item
 	for _, it := range slices.Backward(c.spare()) {
-		if it.guess <= seconds && it.number > after {
+		if it.guess <= seconds*over && it.number > after {
 			seconds -= it.guess
 			items = append(items, it)
 		}
 	}
 	slices.SortFunc(items, inSuite)
-	items = worthLeaving(items)
-	slices.Reverse(items)
-	return asked(items)
+	return idsOf(worthLeaving(items))
 }
 
 // beyond are the cases of a chunk that come after those which it does in so many seconds at speed 1, or from the first urgent one on, as far as
@@ -240,17 +242,13 @@ func (c *chunk) beyond(seconds float64, after int, urgent func(*item) bool) []st
 	if at < 0 {
 		return nil
 	}
-	return asked(items[seam(items, at, more):])
+	return idsOf(items[seam(items, at, more):])
 }
 
-// asked are the ids of as many cases as a chunk is asked about at once.
-func asked(items []*item) (ids []string) {
-	bytes := 0
-	for _, it := range items {
-		if bytes += len(it.Case.ID); bytes > askBytesMax {
-			break
-		}
-		ids = append(ids, it.Case.ID)
+func idsOf(items []*item) []string {
+	ids := make([]string, len(items))
+	for i, it := range items {
+		ids[i] = it.Case.ID
 	}
 	return ids
 }

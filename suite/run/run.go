@@ -262,8 +262,7 @@ func (r *runner) divide(o suite.Order) {
 			reply, err := r.cfg.Mesh.Extend(r.link.work, t.id, api.ExtendRequest{Cases: o.Cases})
 			a.cases, a.err = reply.Taken, err
 		} else {
-			reply, err := r.cfg.Mesh.Release(r.link.work, t.id, o.Cases)
-			a.cases, a.err = reply.Released, err
+			a.cases, a.err = r.link.release(t.id, o.Cases)
 		}
 		reason := labmesh.ReasonOf(a.err)
 		if reason == labmesh.Conflict || a.more && (reason == labmesh.NotFound || reason == labmesh.Invalid) {
