@@ -83,3 +83,26 @@ func TestALongCaseIsLeftToWhoEndsItSooner(t *testing.T) {
 		t.Errorf("%+v", orders)
 	}
 }
+
+// TestALargeFileStaysTogether, though no task has room for the names of its cases.
+func TestALargeFileStaysTogether(t *testing.T) {
+	t.Parallel()
+	list, truths, _ := withSetUp(2, 2100, 0, 0.001)
+	m := &model{q: suite.New(list, suite.Options{Divisible: true, Together: suite.File}), cases: truths, workers: machines(1, 1, 1), latency: 0.01, files: 1, ahead: 1, part: true,
+		start: func(string) float64 { return 0 }}
+	if must.Do(t, m.run()); m.begins != 2 || m.behind > 0 {
+		t.Errorf("%d pieces of files, %d cases out of order", m.begins, m.behind)
+	}
+}
+
+// TestCasesWithChangingNamesStayWithTheirFile: each interpreter has its own names for them, and finds them by their places.
+func TestCasesWithChangingNamesStayWithTheirFile(t *testing.T) {
+	t.Parallel()
+	q := suite.New(casesOf("a", "b[1798288516.57]", "c"), suite.Options{Divisible: true, Together: suite.File})
+	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
+	q.Started(q.Opened("w1", suite.Openings(1, 1, 0, true)[0], start).ID, start)
+	orders := q.Next(start)
+	if c := orders[len(orders)-1].Start; c == nil || len(c.Cases) != 3 || !c.Placed {
+		t.Errorf("%+v", orders)
+	}
+}

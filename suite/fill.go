@@ -1,7 +1,6 @@
 package suite
 
 import (
-	"cmp"
 	"math"
 	"slices"
 	"unicode/utf8"
@@ -154,49 +153,6 @@ func (p *plan) all() []*item {
 	f := &filler{goal: math.Inf(1), room: chunkBytesMax}
 	for _, it := range p.q.backlog.inOrder(func(*item) bool { return true }) {
 		if !f.take(it) {
-			break
-		}
-	}
-	return f.items
-}
-
-// whole fills a chunk with whole groups, the longest first.
-func (p *plan) whole(s slot) []*item {
-	order := p.q.backlog.by((*group).total)
-	goal, _ := p.goal(s)
-	f := &filler{goal: math.Inf(1), room: chunkBytesMax}
-	for _, g := range order {
-		if len(f.items) > 0 && f.seconds+g.seconds > goal*s.w.Speed() || len(f.items)+len(g.waiting) > chunkCasesMax && len(f.items) > 0 {
-			continue
-		}
-		for _, it := range g.waiting {
-			f.take(it) // what no task has room for is left
-		}
-	}
-	return f.items
-}
-
-// wholeOnward fills what an interpreter under way is to run with whole groups that come after all that it has. Where times are known
-// it gets its share at once, the longest groups first; else the next ones, so that it can go on from there.
-func (p *plan) wholeOnward(s slot) []*item {
-	first := map[*group]int{}
-	order := slices.DeleteFunc(p.q.backlog.by((*group).total), func(g *group) bool {
-		first[g] = slices.MinFunc(g.waiting, inSuite).number
-		return first[g] <= s.last.reach()
-	})
-	goal, planned := p.rest(), p.sure >= sureLeast
-	if !planned {
-		goal, _ = p.goal(s)
-		slices.SortFunc(order, func(a, b *group) int { return cmp.Compare(first[a], first[b]) })
-	}
-	f := &filler{goal: math.Inf(1), room: askBytesMax}
-	for _, g := range order {
-		if len(f.items) == 0 || f.seconds+g.seconds/2 <= goal*s.w.Speed() {
-			if f.takeAll(g.waiting) {
-				continue
-			}
-		}
-		if !planned {
 			break
 		}
 	}

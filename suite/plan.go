@@ -198,7 +198,7 @@ func (p *plan) chunk() (*chunk, slot) {
 		for _, s := range one.ways() {
 			if items, try := p.fill(s); len(items) > 0 {
 				c := newChunk(s.w, items, try)
-				c.Placed = items[0].at == astray
+				c.Placed = items[0].at == astray || p.q.opts.Together != "" && slices.ContainsFunc(items, (*item).unsteady)
 				return c, s
 			}
 		}

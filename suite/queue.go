@@ -284,8 +284,8 @@ func (q *Queue) Extended(id ChunkID, taken []string, err error) {
 	if c.grows || err != nil {
 		return // what it does not run comes back when it ends
 	}
-	runs := setOf(taken)
-	q.backlog.wait(c.giveBack(func(it *item) bool { return !runs[it.Case.ID] && slices.Contains(adding, it) })...)
+	runs, asked := setOf(taken), setOf(idsOf(adding))
+	q.backlog.wait(c.giveBack(func(it *item) bool { return asked[it.Case.ID] && !runs[it.Case.ID] })...)
 }
 
 func setOf(ids []string) map[string]bool {

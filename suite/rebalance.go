@@ -28,7 +28,7 @@ const (
 	keepsPlaced = 24 * time.Hour
 	// freshStarts is how many times what a start takes a chunk has run that is not fresh any more: it has collected, and run cases for as long.
 	freshStarts = 2.0
-	// askBytesMax is for the names of the cases that a chunk is asked to take on at once.
+	// askBytesMax is for the names of the cases that a chunk is to take on at once, unless they belong together.
 	askBytesMax = 100 << 10
 	// overPart is the part of what another slot has to do that a case may take which is left to an idle one.
 	overPart = 0.85

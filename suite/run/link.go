@@ -222,22 +222,3 @@ FROM test_results WHERE task_id = %s ORDER BY attempt, place`, quote(string(deta
 		}
 	}
 }
-
-// releaseBytesMax is for the names of the cases in one request.
-const releaseBytesMax = 100 << 10
-
-// release asks a chunk for cases, in as many requests as that takes, and returns those that it gave. The last come first: an interpreter that
-// passes over some to later ones cannot come back to them.
-func (l *link) release(id labmesh.TaskID, cases []string) (given []string, err error) {
-	for len(cases) > 0 {
-		from, size := len(cases)-1, len(cases[len(cases)-1])
-		for ; from > 0 && size+len(cases[from-1]) <= releaseBytesMax; from-- {
-			size += len(cases[from-1])
-		}
-		reply, err := l.cfg.Mesh.Release(l.work, id, cases[from:])
-		if given, cases = append(given, reply.Released...), cases[:from]; err != nil || len(reply.Released) == 0 {
-			return given, err
-		}
-	}
-	return given, nil
-}

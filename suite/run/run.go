@@ -259,8 +259,7 @@ func (r *runner) divide(o suite.Order) {
 	t := r.byID[a.chunk]
 	r.link.jobs.Go(func() {
 		if a.more {
-			reply, err := r.cfg.Mesh.Extend(r.link.work, t.id, api.ExtendRequest{Cases: o.Cases})
-			a.cases, a.err = reply.Taken, err
+			a.cases, a.err = r.link.extend(t.id, o.Cases)
 		} else {
 			a.cases, a.err = r.link.release(t.id, o.Cases)
 		}

@@ -1,0 +1,76 @@
+package suite
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// whole fills a chunk with whole groups, the longest first. One for which a task has no room is left to an interpreter that can take on more;
+// where there is none it is parted.
+func (p *plan) whole(s slot) []*item {
+	goal, _ := p.goal(s)
+	f := &filler{goal: math.Inf(1), room: chunkBytesMax}
+	order := p.q.backlog.by((*group).total)
+	if slices.ContainsFunc(order, (*group).unsteady) {
+		f.room /= 2 // the rest is for their places
+	}
+	for _, g := range order {
+		if len(f.items) > 0 && f.seconds+g.seconds > goal*s.w.Speed() {
+			continue
+		}
+		if !f.takeAll(g.waiting) && len(f.items) == 0 && !p.comesTo(g) {
+			for _, it := range slices.SortedFunc(slices.Values(g.waiting), inSuite) {
+				if !f.take(it) {
+					break
+				}
+			}
+			break
+		}
+	}
+	return f.items
+}
+
+// comesTo reports whether an interpreter under way can take a group on.
+func (p *plan) comesTo(g *group) bool {
+	return !g.unsteady() && slices.ContainsFunc(p.slots, func(s slot) bool {
+		return s.last != nil && s.last.grows && !s.last.recalled && s.last.reach() < g.first()
+	})
+}
+
+// wholeOnward fills what an interpreter under way is to run with whole groups that come after all that it has. Where times are known
+// it gets its share at once, the longest groups first. Else, or where a fresh interpreter could not have what it passes over, it gets the next ones.
+func (p *plan) wholeOnward(s slot) (items []*item) {
+	order := slices.DeleteFunc(p.q.backlog.by((*group).total), func(g *group) bool { return g.first() <= s.last.reach() || g.unsteady() })
+	goal, planned := p.rest(), p.sure >= sureLeast && !slices.ContainsFunc(order, (*group).large)
+	if !planned {
+		goal, _ = p.goal(s)
+		first := make(map[*group]int, len(order))
+		for _, g := range order {
+			first[g] = g.first()
+		}
+		slices.SortFunc(order, func(a, b *group) int { return cmp.Compare(first[a], first[b]) })
+	}
+	room := min(goal, chunkSecondsMax) * s.w.Speed()
+	for _, g := range order {
+		if len(items) == 0 || g.seconds/2 <= room {
+			items, room = append(items, g.waiting...), room-g.seconds
+		} else if !planned {
+			break
+		}
+	}
+	return items
+}
+
+// first is the place in the suite of the first case that waits.
+func (g *group) first() int { return slices.MinFunc(g.waiting, inSuite).number }
+
+// large reports whether a task has no room for all that waits.
+func (g *group) large() bool {
+	return !(&filler{goal: math.Inf(1), room: chunkBytesMax}).takeAll(g.waiting)
+}
+
+// unsteady reports whether another interpreter may have other names for some of the cases: it is then to find all by their places.
+func (g *group) unsteady() bool { return slices.ContainsFunc(g.waiting, (*item).unsteady) }
+
+func (it *item) unsteady() bool { return unsteady(it.Case.ID) }
