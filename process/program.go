@@ -168,15 +168,27 @@ func (p *program) stopWith(ctx context.Context) (join func()) {
 	}
 }
 
+// InterruptError, as the cause of the end of a program's context, has it asked to end as by Ctrl-C.
+type InterruptError struct {
+	Why    error
+	Within time.Duration // in place of its grace
+}
+
+func (e InterruptError) Error() string { return e.Why.Error() }
+func (e InterruptError) Unwrap() error { return e.Why }
+
 // stop ends the program because its context has: first in peace. The cause of that may
 // have a Grace of its own, which is then kept if it is shorter.
 func (p *program) stop(ctx context.Context) {
+	asks, grace := p.asks, p.grace
+	if interrupt, ok := errors.AsType[InterruptError](context.Cause(ctx)); ok {
+		asks, grace = syscall.SIGINT, interrupt.Within
+	}
 	p.rouse()
-	if !p.signalGroup(p.asks) {
+	if !p.signalGroup(asks) {
 		return
 	}
 	p.signalGroup(portable.SIGCONT) // one that is stopped could not act on it
-	grace := p.grace
 	var hurry interface{ Grace() time.Duration }
 	if errors.As(context.Cause(ctx), &hurry) {
 		grace = min(grace, hurry.Grace())

@@ -183,7 +183,9 @@ func lock(f *os.File) bool {
 }
 
 // goesOn reports whether the interpreter will look once more what it is to run.
-func (s *session) goesOn() bool { return len(s.ahead) > 0 && s.late == "" && !s.c.halted }
+func (s *session) goesOn() bool {
+	return len(s.ahead) > 0 && s.late == "" && !s.c.halted && !s.cancelled
+}
 
 // waits reports whether the interpreter has run all it had, and waits for more.
 func (s *session) waits() bool { return len(s.ahead) == 1 && s.ahead[0] == "" }

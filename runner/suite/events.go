@@ -20,6 +20,7 @@ const (
 	lineBytesMax   = 1 << 20                // of one event; a longer one is left out
 	eventsBytesMax = 256 << 20              // of one interpreter, with what its tests print if it is in them
 	endMax         = 10 * time.Second       // for an interpreter that has said that it is done to end
+	tearDownMax    = 10 * time.Second       // for one that is cancelled to tear down what its tests had
 	stackDelay     = 200 * time.Millisecond // after a timeout, for the stacks to be written
 	stackDelayMax  = 2 * time.Second        // on a machine that is very busy
 )
@@ -138,8 +139,13 @@ func (c *chunk) supervise(ctx context.Context, l *launched, path string, w watch
 	for {
 		select {
 		case <-over:
-			over = nil
-			l.stop(context.Cause(ctx))
+			if over = nil; work.s == nil || !errors.Is(context.Cause(ctx), worker.ErrCancelled) {
+				l.stop(context.Cause(ctx))
+				continue
+			}
+			failed = errors.Join(failed, t.next(w.line))
+			defer work.s.cancel(l, context.Cause(ctx))()
+			work.none()
 		case e := <-l.done:
 			return e.exit, errors.Join(e.err, failed, t.next(w.line))
 		case g := <-work.asked():

@@ -179,7 +179,7 @@ func (c *pyChunk) interpret(ctx context.Context, n int, p plan, s *session) (pro
 		return process.Exit{}, fmt.Errorf("write the plan of the tests: %w", err)
 	}
 	s.plan = p
-	return c.supervise(ctx, c.launch(ctx, c.interpreter(n)), p.Events, s)
+	return c.supervise(ctx, c.launch(context.WithoutCancel(ctx), c.interpreter(n)), p.Events, s) // which says how it is to end
 }
 
 // writePlan writes the plan of the n-th interpreter, and returns it with its files

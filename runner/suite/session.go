@@ -65,6 +65,7 @@ type session struct {
 	from      int64     // where its output begins in the log
 	seen      int64     // how much was in the log at the last look
 	late      string    // ran past its timeout
+	cancelled bool      // it was interrupted from here: how tests end after that says nothing of them
 	interrupt string
 	well      bool // the test that ended the session said that all is well
 	done      bool
@@ -165,7 +166,7 @@ func (s *session) end(e event) {
 	if s.running == e.ID {
 		s.running = ""
 	}
-	if s.late != "" {
+	if s.late != "" || s.cancelled {
 		return
 	}
 	switch e.Verdict {
@@ -217,7 +218,7 @@ func (s *session) look(now time.Time) (kill bool) {
 	case s.done:
 		s.lingered = now.Sub(s.doneAt) > endMax
 		return s.lingered
-	case s.running == "" || s.c.conf.CaseTimeout == 0 || s.waits():
+	case s.running == "" || s.c.conf.CaseTimeout == 0 || s.waits() || s.cancelled:
 	case s.since.IsZero():
 		s.since = now
 	case !s.told && s.overdue(now):
@@ -225,6 +226,16 @@ func (s *session) look(now time.Time) (kill bool) {
 		s.told = err == nil && s.c.appendLine(s.plan.Events, data) == nil // its turn comes with the next look
 	}
 	return false
+}
+
+// cancel ends the interpreter as Ctrl-C would, so that fixtures remove what they have made. One that is about to end is left to it.
+// What it returns is to be called when the interpreter has ended.
+func (s *session) cancel(l *launched, why error) (over func() bool) {
+	if ends := s.done || s.c.halted || s.ahead != nil && len(s.ahead) == 0 && (s.running == "" || s.c.conf.Framework == Pytest); !ends {
+		s.cancelled = true
+		l.stop(process.InterruptError{Why: why, Within: tearDownMax})
+	}
+	return time.AfterFunc(tearDownMax, func() { l.stop(why) }).Stop
 }
 
 // overdue reports whether the test at hand is to be ended. It gives the

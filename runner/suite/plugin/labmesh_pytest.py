@@ -69,6 +69,7 @@ class Plugin:
 
     def pytest_sessionfinish(self):
         """The summary is to have what plugins add. Pytest's own part of it was printed: each failure as it came."""
+        self.events.write("ahead", ahead=[])  # what is left is to tear down, as after --maxfail
         terminal = self.config.pluginmanager.get_plugin("terminalreporter")
         if terminal is not None:
             self.config.option.tbstyle, terminal.reportchars = "no", ""

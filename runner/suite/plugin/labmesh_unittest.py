@@ -414,6 +414,15 @@ class Suite(unittest.TestSuite):
             result.begin(self._next)
 
 
+def clean_up(result: Result) -> None:
+    """Tears down the class and the module of a test that was interrupted, as unittest does when it stops at a failure."""
+    if result.ran:
+        plain, unheard = unittest.TestSuite(), unittest.TestResult()
+        unheard._previousTestClass = result._previousTestClass
+        plain._tearDownPreviousClass(None, unheard)
+        plain._handleModuleTearDown(unheard)
+
+
 def collect(plan, events, opts, around):
     """Each test that the paths of the plan name, with its own name. Around takes the suites that run it, by its id."""
     loader, seen_files, taken = unittest.defaultTestLoader, set(), {}  # which modules may set up otherwise
@@ -500,6 +509,7 @@ def main():
                 result.stopTestRun()
         except KeyboardInterrupt:
             events.write("interrupted", text="KeyboardInterrupt")
+            clean_up(result)
             events.write("done", code=130)
             raise
         code, setups = 0 if result.wasSuccessful() else 1, result.watch.setups()
