@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/runner/suite"
 	"github.com/labmesh/labmesh/worker"
 )
@@ -28,6 +29,37 @@ class A(unittest.TestCase):
     def test_z(self): pass
 `
 
+// TestACancelledCollectionHasNoList: pytest ends it in order, with the tests that it has come to.
+func TestACancelledCollectionHasNoList(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	b := newBed(t)
+	a := b.attempt(t, map[string]string{"test_a.py": cleansUp + "A().test_waits()\n"}, suite.Config{Framework: suite.Pytest, Collect: true})
+	b.ctx = untilReady(t, a)
+	if c := b.run(t, a); c.outcome.Cause != labmesh.CauseCancelled || len(c.collected) > 0 {
+		t.Errorf("%s: %+v", c.outcome.Cause, c.collected)
+	}
+}
+
+// has reports whether a test of an attempt has made a file.
+func has(a worker.Attempt, name string) bool {
+	_, err := os.Stat(filepath.Join(a.Work(), name))
+	return err == nil
+}
+
+// untilReady is a context that is cancelled when a test of an attempt says so.
+func untilReady(t *testing.T, a worker.Attempt) context.Context {
+	t.Helper()
+	ctx, cancel := context.WithCancelCause(t.Context())
+	go func() {
+		for tick := time.Tick(10 * time.Millisecond); ctx.Err() == nil && !has(a, "ready"); {
+			<-tick
+		}
+		cancel(worker.ErrCancelled)
+	}()
+	return ctx
+}
+
 // TestACancelledChunkTearsDown what its tests had: a container or a database would stay on the worker.
 func TestACancelledChunkTearsDown(t *testing.T) {
 	t.Parallel()
@@ -39,19 +71,10 @@ func TestACancelledChunkTearsDown(t *testing.T) {
 		t.Run(string(c.framework)+" "+c.first, func(t *testing.T) {
 			t.Parallel()
 			b := newBed(t)
-			ctx, cancel := context.WithCancelCause(t.Context())
-			defer cancel(nil)
 			a := b.attempt(t, map[string]string{"test_a.py": cleansUp}, suite.Config{Framework: c.framework, FailFast: true, Cases: ids("test_a.py::A::" + c.first + " test_a.py::A::test_z")})
-			there := func(name string) bool { _, err := os.Stat(filepath.Join(a.Work(), name)); return err == nil }
-			go func() {
-				for tick := time.Tick(10 * time.Millisecond); ctx.Err() == nil && !there("ready"); {
-					<-tick
-				}
-				cancel(worker.ErrCancelled)
-			}()
-			b.ctx = ctx
-			if ran := b.run(t, a); !there("removed") || strings.TrimSpace(ran.verdicts()) != c.want {
-				t.Errorf("removed: %t\n%s%s", there("removed"), ran.verdicts(), ran.outcome.Error)
+			b.ctx = untilReady(t, a)
+			if ran := b.run(t, a); !has(a, "removed") || strings.TrimSpace(ran.verdicts()) != c.want {
+				t.Errorf("removed: %t\n%s%s", has(a, "removed"), ran.verdicts(), ran.outcome.Error)
 			}
 		})
 	}

@@ -45,7 +45,7 @@ func (c *pyChunk) collectPython(ctx context.Context) (labmesh.Outcome, error) {
 	if err != nil {
 		return labmesh.Outcome{}, err
 	}
-	if cause, message, stopped := worker.Stopped(ctx); stopped && !s.done {
+	if cause, message, stopped := worker.Stopped(ctx); stopped && (!s.done || s.cancelled) {
 		return labmesh.Outcome{Cause: cause, Error: message}, nil
 	}
 	list := slices.Concat(casesOf(s.found.items), s.found.selfSkipped(c.chunk), s.found.errors(c.chunk))
