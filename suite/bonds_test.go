@@ -18,7 +18,7 @@ func withSetUp(files, cases int, setup, each float64) (list []suite.Case, truths
 			if one.ID = one.File + "::" + one.Name; i == 0 {
 				one.Seconds += setup
 			}
-			list, truths[one.ID], setups[one.File] = append(list, one), truth{seconds: each}, setup
+			list, truths[one.ID], setups[one.File] = append(list, one), truth{seconds: each, setup: one.Seconds - each}, setup
 		}
 	}
 	return list, truths, setups
@@ -35,8 +35,9 @@ func TestAFileIsSetUpAgainOnlyWhereThatIsWorthIt(t *testing.T) {
 	}{
 		"quick tests":              {6, 20, 2, 1.5, 0.02, 6, 6.5},
 		"on more slots":            {12, 20, 4, 1.5, 0.02, 12, 6.5},
-		"one file":                 {1, 100, 2, 2, 0.01, 1, 3.5},
+		"one file":                 {1, 100, 2, 2, 0.005, 1, 3},
 		"tests that are worth it":  {1, 100, 2, 1, 0.2, 2, 12.5},
+		"set up at the same time":  {1, 100, 2, 10, 0.09, 2, 15},
 		"more files than are even": {5, 20, 2, 2, 0.02, 5, 8},
 	} {
 		list, truths, setups := withSetUp(c.files, c.cases, c.setup, c.each)

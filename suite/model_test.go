@@ -43,6 +43,7 @@ type model struct {
 // truth is what a case really is.
 type truth struct {
 	seconds float64 // at speed 1
+	setup   float64 // of its file, which its record has too: it is the first there
 	fails   int     // how many of its first tries fail
 	crashes bool    // its interpreter, at its first try
 	kills   bool    // whatever runs it, always
@@ -311,7 +312,7 @@ func (m *model) step(r *running) {
 		if r.over {
 			return
 		}
-		tc := labmesh.TestCase{File: c.File, Name: c.Name, Params: c.Params, Verdict: labmesh.TestPassed, Seconds: took, Try: r.Try}
+		tc := labmesh.TestCase{File: c.File, Name: c.Name, Params: c.Params, Verdict: labmesh.TestPassed, Seconds: took + t.setup, Try: r.Try}
 		again := 0.0
 		switch {
 		case t.crashes && r.Try == 1:

@@ -32,6 +32,8 @@ const (
 	askBytesMax = 100 << 10
 	// overPart is the part of what another slot has to do that a case may take which is left to an idle one.
 	overPart = 0.85
+	// bondPart is the part of what is set up twice that all must be over sooner for it.
+	bondPart = 0.25
 	// keepPart is for how many parts of its share a slot keeps work that has the whole suite, when others are ready: the rest is dealt out in order.
 	keepPart = 2
 
@@ -168,6 +170,10 @@ func (r rebalance) leave(from, to *slot, slots []slot) (o Order, ok bool) {
 	switch whole := c.blind && c.share == all; {
 	case whole && to.grows() && seconds > growLeast:
 		o.Cases = c.beyond(from.free*from.w.Speed()/float64(keepPart*len(slots)), to.last.reach(), r.plan.urgent)
+		if len(o.Cases) > 0 {
+			break
+		}
+		fallthrough
 	case to.grows():
 		o.Cases = c.later(seconds, over, to.last.reach())
 	case whole:
@@ -213,8 +219,21 @@ func (c *chunk) spare() []*item {
 
 // later are the last cases of a chunk that take so many seconds at speed 1, as far as they come after a place in the suite.
 // One of them may take over times what is left of that.
+// Where none are worth setting up for again, it leaves as many as the other slot still ends sooner, as when both set up at the same time.
 func (c *chunk) later(seconds, over float64, after int) []string {
-	var items []*item
+	items := c.last(seconds, over, after)
+	if worth := worthLeaving(items); len(worth) > 0 || len(items) == 0 {
+		return idsOf(worth)
+	}
+	bond := slices.MaxFunc(items, func(a, b *item) int { return cmp.Compare(a.bond, b.bond) }).bond
+	if seconds -= bond / 2; seconds < max(divideWorth, bondPart*bond) {
+		return nil
+	}
+	return idsOf(c.last(seconds, 1, after))
+}
+
+// last is later without regard to what cases share.
+func (c *chunk) last(seconds, over float64, after int) (items []*item) {
 	for _, it := range slices.Backward(c.spare()) {
 		if it.guess <= seconds*over && it.number > after {
 			seconds -= it.guess
@@ -222,7 +241,7 @@ func (c *chunk) later(seconds, over float64, after int) []string {
 		}
 	}
 	slices.SortFunc(items, inSuite)
-	return idsOf(worthLeaving(items))
+	return items
 }
 
 // beyond are the cases of a chunk that come after those which it does in so many seconds at speed 1, or from the first urgent one on, as far as
