@@ -107,3 +107,13 @@ func TestCasesWithChangingNamesStayWithTheirFile(t *testing.T) {
 		t.Errorf("%+v", orders)
 	}
 }
+
+// TestHowManySlotsBegin follows from the last run of a suite, and else from its files.
+func TestHowManySlotsBegin(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ files, busy, want int }{{3, 0, 1}, {40, 0, 4}, {3, 20, 4}, {40, 1, 1}, {40, 2, 4}, {0, 20, 0}} {
+		if got := len(suite.Openings(4, c.files, c.busy, false)); got != c.want {
+			t.Errorf("%+v: %d begin", c, got)
+		}
+	}
+}

@@ -96,14 +96,15 @@ func unsteady(id string) bool {
 
 // Openings are the shares that slots begin with before anybody knows the cases. One begins with the suite at its first case. The others
 // collect it, and take over parts that are further on as soon as it is known what there is. Where a suite has few files nobody else
-// begins: it may be over before others have loaded their interpreters, unless it is known to keep so many slots busy. Of a suite that is to run in part, or in another order, nobody runs a
+// begins: it may be over before others have loaded their interpreters. Busy is how many slots it kept busy last time, 0 where nobody knows.
+// Of a suite that is to run in part, or in another order, nobody runs a
 // test before it is known what there is.
 func Openings(slots, files, busy int, part bool) []Share {
 	if slots == 0 || files == 0 {
 		return nil
 	}
 	n := min(slots, max(files/filesEach, busy))
-	if n < 2 || n <= slots/2 {
+	if n < 2 || n <= slots/2 || busy == 1 {
 		n = 1
 	}
 	shares := slices.Repeat([]Share{nothing}, n)

@@ -53,8 +53,9 @@ const (
   ORDER BY end_time DESC LIMIT %d) `
 	// sharedTimes is what the fixtures of their session took.
 	sharedTimes = `SELECT median(coalesce((result->>'shared_seconds')::DOUBLE, 0)) FROM chunks`
-	// slotsBusy is how many slots the tests of their last run would keep busy for half a second.
-	slotsBusy = `SELECT least(count(*), coalesce(sum(seconds), 0) * 2) FROM test_results WHERE suite = (SELECT arg_max(labels->>'suite', end_time) FROM chunks)`
+	// slotsBusy is how many slots the tests of their last run would keep busy for half a second, if they were so many: else it ran some only.
+	slotsBusy = `SELECT greatest(least(count(*), sum(seconds) * 2), 1) FROM test_results
+WHERE suite = (SELECT arg_max(labels->>'suite', end_time) FROM chunks) HAVING count(*) >= %d`
 )
 
 // history is what the ledger knows of earlier runs. Without it a suite runs too, only less well planned.

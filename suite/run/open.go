@@ -63,9 +63,10 @@ func (c *collector) open() {
 		slots = slots[:min(len(slots), 1)]
 	}
 	part = part || cfg.Together != "" && !alone
-	c.begin(slots, suite.Openings(len(slots), cfg.TestFiles, 0, part))
-	if n := len(c.opened); n > 0 && n < len(slots) {
-		c.begin(slots, suite.Openings(len(slots), cfg.TestFiles, int(c.link.readNumber(slotsBusy)), part))
+	c.begin(slots, suite.Openings(len(slots), cfg.TestFiles, 1, part)) // it need not wait for the ledger
+	if len(c.opened) > 0 && len(slots) > 1 {
+		busy := c.link.readNumber(fmt.Sprintf(slotsBusy, cfg.TestFiles))
+		c.begin(slots, suite.Openings(len(slots), cfg.TestFiles, int(busy), part))
 	}
 	if len(c.opened) == 1 { // it may be over soon
 		c.others.ask(c.opened[0].worker, nil)
