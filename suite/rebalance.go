@@ -181,7 +181,7 @@ func (r rebalance) leave(from, to *slot, slots []slot) (o Order, ok bool) {
 	default:
 		o.Cases = c.later(seconds, over, -1)
 	}
-	if len(o.Cases) == 0 || !to.grows() && c.takes(o.Cases)/from.w.Speed() < max(divideWorth, crumbs*to.start()) {
+	if len(o.Cases) == 0 || !to.grows() && c.takes(o.Cases)/from.w.Speed() < max(divideWorth, to.start()) {
 		return o, false
 	}
 	c.asked = r.now
