@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/dustin/go-humanize/english"
 
@@ -54,7 +55,7 @@ func (p *past) of(c *suite.Case) (failed, known bool) {
 		if p.broken[at] > last.at {
 			return true, known
 		}
-		if at == path.Dir(at) {
+		if at == path.Dir(at) || strings.HasPrefix(c.File, "./") { // a Go package does not need the one above it
 			return last.failed, known
 		}
 	}
@@ -145,7 +146,7 @@ WHERE r.framework = %s AND r.suite <> %s AND r.time > now()::TIMESTAMP - INTERVA
 QUALIFY row_number() OVER (PARTITION BY r.file, r.name, r.parameters ORDER BY r.log_index DESC, r.place DESC) = 1`
 	pastErrors = `SELECT file, epoch(max(end_time)) FROM (
   SELECT unnest(t.result->>'$.not_collected_files[*]') AS file, t.end_time FROM distributed_tasks AS t
-  WHERE t.type = 'suite' AND t.end_time > now()::TIMESTAMP - INTERVAL %d DAY AND coalesce(t.labels->>'repository', '') = %s%s)
+  WHERE t.type = 'suite' AND (t.config->>'framework') = %s AND t.end_time > now()::TIMESTAMP - INTERVAL %d DAY AND coalesce(t.labels->>'repository', '') = %s%s)
 WHERE file <> '' GROUP BY file`
 )
 
@@ -176,7 +177,7 @@ func (r *runner) past() (p past, err error) {
 			}
 		}
 	}
-	reply, err = r.cfg.Mesh.Query(r.link.work, api.QueryRequest{SQL: fmt.Sprintf(pastErrors, historyDays, quote(repository), only), MaxRows: api.QueryRowsMax})
+	reply, err = r.cfg.Mesh.Query(r.link.work, api.QueryRequest{SQL: fmt.Sprintf(pastErrors, quote(string(r.cfg.Framework)), historyDays, quote(repository), only), MaxRows: api.QueryRowsMax})
 	p.broken = make(map[string]float64, len(reply.Rows))
 	for _, row := range reply.Rows {
 		if len(row) == 2 {
