@@ -47,3 +47,25 @@ func TestWhatTestsShareIsTimedApart(t *testing.T) {
 		}
 	}
 }
+
+// TestAFixtureOfFewTestsIsInTheirTime, though it lasts for the session: two models that take long to load can do so on two slots.
+func TestAFixtureOfFewTestsIsInTheirTime(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	b := newBed(t)
+	b.ahead = 4000
+	tree := map[string]string{"slow.py": slowlySetUp["slow.py"], "test_a.py": `
+import pytest, slow
+@pytest.fixture(scope="session")
+def model(): slow.take(3000)
+def test_1(): pass
+def test_2(): pass
+def test_3(model): pass
+def test_4(model): pass
+`}
+	for id, counts := range map[string]bool{"test_a.py::test_3": true, "test_a.py::test_4": false} {
+		if c := b.run(t, b.attempt(t, tree, suite.Config{Framework: suite.Pytest, Cases: ids(id)})); !c.outcome.OK || c.cases[id].Seconds >= 3000 != counts {
+			t.Errorf("%s took %g s: %s", id, c.cases[id].Seconds, c.outcome.Result)
+		}
+	}
+}

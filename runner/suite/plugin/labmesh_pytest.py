@@ -42,7 +42,7 @@ class Plugin:
         self.at, self.over = 0, None  # the newest test after which it was looked what is next, and its place
         self.root, self.files = ".", {}  # from where pytest names what it collects, as seen from here, and files by these names
         self.needs, self.aside = None, False  # what tests depend on, and whether that runs
-        self.successor, self.predecessor = {}, {}  # of each test, among all that were collected
+        self.all, self.successor, self.predecessor = [], {}, {}  # the tests that were collected, and of each among them
         self.item, self.midway = None, set()  # the test at hand, and nodes of which others ran the first tests
         self.stints = {}  # once a shared fixture has failed
         self.want = None
@@ -116,6 +116,7 @@ class Plugin:
 
     def choose(self, items: list) -> None:
         """Leaves of all items those that this interpreter is to run."""
+        self.all = list(items)
         self.successor, self.predecessor = dict(zip(items, items[1:])), dict(zip(items[1:], items))
         if self.share:
             self.claims.know(items)
@@ -192,27 +193,38 @@ class Plugin:
             self.midway.update(before.listchain())
         self.item = item
 
-    def timed(self, fixture: "FixtureDef", node: "Node") -> "Iterator[None]":
+    def timed(self, fixture: "FixtureDef", request: "FixtureRequest") -> "Iterator[None]":
         """Is around the set-up of a fixture that tests share, and has its tear-down timed too."""
-        session = fixture.scope == "session"
-        holder = "" if session else self.name_of(node.nodeid).replace("::()", "")
+        node = request.node
+        holder, counts = self.holder_of(fixture, request)
 
         def down() -> None:
             after = self.successor.get(self.item)
-            self.watch.enter(holder, (id(fixture), "down"), not session and (after is None or node not in after.listchain()))
+            self.watch.enter(holder, (id(fixture), "down"), fixture.scope != "session" and (after is None or node not in after.listchain()))
 
         fixture.addfinalizer(self.watch.leave)  # the last is called first
-        self.watch.enter(holder, (id(fixture), "up"), not session and node not in self.midway)
+        self.watch.enter(holder, (id(fixture), "up"), counts)
         yield
         self.watch.leave()
         fixture.addfinalizer(down)
+
+    def holder_of(self, fixture: "FixtureDef", request: "FixtureRequest") -> "tuple[str, bool]":
+        """Whose a fixture is that is set up now, and whether its time is that of the test at hand. One of the session that few
+        tests use, or that has parameters, is work to share out like theirs: it is taken for one of their file."""
+        if fixture.scope != "session":
+            return self.name_of(request.node.nodeid).replace("::()", ""), request.node not in self.midway
+        users = [item for item in self.all if fixture.argname in getattr(item, "fixturenames", ())]
+        varies = hasattr(request, "param")
+        if self.item is None or 2 * len(users) > len(self.all) and not varies:
+            return "", False
+        return self.id_of(self.item).partition("::")[0], varies or not users or users[0] is self.item
 
     def torn_down(self, item: "Item", report: "TestReport", error: BaseException) -> None:
         """Has the report of a tear-down that failed say whose error it is, where tests share the fixture. suite/teardown.go reads that."""
         report.labmesh_of, holder = shared_by(item, error)
         if holder is None:
             return
-        self.stints = self.stints or stints([*self.successor, *list(self.successor.values())[-1:]])
+        self.stints = self.stints or stints(self.all)
         if self.stints.get((item, holder), 1) > 1:  # pytest alone sets it up as often, and has an error each time
             report.labmesh_of = "%s, time %d\n" % (report.labmesh_of.rstrip("\n"), self.stints[item, holder])
         last = item  # after which pytest alone takes the fixture down, and whose mark alone can excuse it
@@ -314,7 +326,7 @@ def hooks(pytest, plugin, needs):
             if fixturedef.scope == "function" or request.node is plugin.item:  # as with the scope of a class, outside of any
                 yield
             else:
-                yield from plugin.timed(fixturedef, request.node)
+                yield from plugin.timed(fixturedef, request)
 
         @pytest.hookimpl(hookwrapper=True)
         def pytest_runtest_makereport(self, item, call):

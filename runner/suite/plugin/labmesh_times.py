@@ -5,7 +5,7 @@ from collections.abc import Callable
 class Stopwatch:
     """Has its own clock: that of a framework may stand still, as tests have clocks do.
 
-    A test has the time that it would take with the framework alone, but for the session's fixtures. So what is set up or torn down
+    A test has the time that it would take with the framework alone, but for what the whole session shares. So what is set up or torn down
     once more, as a file is shared out, is in the time of no test: the next run would take that test for a long one."""
 
     def __init__(self, clock: "Callable[[], float]") -> None:
