@@ -62,8 +62,12 @@ def test_1(): pass
 def test_2(): pass
 def test_3(model): pass
 def test_4(model): pass
+@pytest.fixture(scope="session", params=["a", "b"])
+def each(): slow.take(3000)
+def test_5(each): pass
+def test_6(each): pass
 `}
-	for id, counts := range map[string]bool{"test_a.py::test_3": true, "test_a.py::test_4": false} {
+	for id, counts := range map[string]bool{"test_a.py::test_3": true, "test_a.py::test_4": false, "test_a.py::test_5[b]": true, "test_a.py::test_6[b]": false} {
 		if c := b.run(t, b.attempt(t, tree, suite.Config{Framework: suite.Pytest, Cases: ids(id)})); !c.outcome.OK || c.cases[id].Seconds >= 3000 != counts {
 			t.Errorf("%s took %g s: %s", id, c.cases[id].Seconds, c.outcome.Result)
 		}

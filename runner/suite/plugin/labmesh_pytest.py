@@ -211,13 +211,15 @@ class Plugin:
     def holder_of(self, fixture: "FixtureDef", request: "FixtureRequest") -> "tuple[str, bool]":
         """Whose a fixture is that is set up now, and whether its time is that of the test at hand. One of the session that few
         tests use, or that has parameters, is work to share out like theirs: it is taken for one of their file."""
-        if fixture.scope != "session":
-            return self.name_of(request.node.nodeid).replace("::()", ""), request.node not in self.midway
-        users = [item for item in self.all if fixture.argname in getattr(item, "fixturenames", ())]
         varies = hasattr(request, "param")
+        before = getattr(getattr(self.predecessor.get(self.item), "callspec", None), "indices", {})
+        anew = varies and before.get(fixture.argname) != request.param_index  # also where the suite is not shared out
+        if fixture.scope != "session":
+            return self.name_of(request.node.nodeid).replace("::()", ""), anew or request.node not in self.midway
+        users = [item for item in self.all if fixture.argname in getattr(item, "fixturenames", ())]
         if self.item is None or 2 * len(users) > len(self.all) and not varies:
             return "", False
-        return self.id_of(self.item).partition("::")[0], varies or not users or users[0] is self.item
+        return self.id_of(self.item).partition("::")[0], anew or not users or users[0] is self.item
 
     def torn_down(self, item: "Item", report: "TestReport", error: BaseException) -> None:
         """Has the report of a tear-down that failed say whose error it is, where tests share the fixture. suite/teardown.go reads that."""
