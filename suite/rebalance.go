@@ -166,7 +166,7 @@ func (r rebalance) leave(from, to *slot, slots []slot) (o Order, ok bool) {
 		return o, false
 	}
 	o = Order{Release: c.ID}
-	over := max(overPart*(1+to.w.Speed()/from.w.Speed()), 1) // with a case of so many times its share, to still ends before from would
+	over := max(overPart*(1+to.w.Speed()/from.w.Speed()), 1) // even so the idle slot ends first
 	switch whole := c.blind && c.share == all; {
 	case whole && to.grows() && seconds > growLeast:
 		o.Cases = c.beyond(from.free*from.w.Speed()/float64(keepPart*len(slots)), to.last.reach(), r.plan.urgent)
@@ -218,7 +218,7 @@ func (c *chunk) spare() []*item {
 }
 
 // later are the last cases of a chunk that take so many seconds at speed 1, as far as they come after a place in the suite.
-// One of them may take over times what is left of that.
+// One of them may be longer than what is left of that, by the factor over.
 // Where none are worth setting up for again, it leaves as many as the other slot still ends sooner, as when both set up at the same time.
 func (c *chunk) later(seconds, over float64, after int) []string {
 	items := c.last(seconds, over, after)

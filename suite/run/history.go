@@ -36,8 +36,7 @@ const goTests = ` AND name NOT LIKE '%%/%%'
     AND task_id IN (SELECT task_id FROM distributed_tasks WHERE type = 'test' AND coalesce(labels->>'repository', '') = %s)`
 
 // What the Go packages of a repository took before their first test, and its Python files and classes to be set up, as chunks have told.
-// It is the lower quartile: the
-// first run on a machine compiles everything, and says little of the next.
+// It is the lower quartile: the first run on a machine compiles everything, and says little of the next.
 const (
 	packageStart = 1.0 // seconds, where nobody has
 	packageDays  = 30
