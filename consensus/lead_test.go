@@ -170,3 +170,24 @@ func TestTheLeadersClockOnlyGoesForward(t *testing.T) {
 		}
 	})
 }
+
+// TestALeaderThatLostItsLastEntryGivesUpHandingOver: raft asks the disk for it again and again, without a pause.
+func TestALeaderThatLostItsLastEntryGivesUpHandingOver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := startGroup(t, 3, nil)
+		defer g.haltAll(t)
+		time.Sleep(time.Second)
+		leader := g.leader(t, "")
+		leader.disk.AckEarly(time.Second)
+		id := leader.Status().Leader
+		g.net.Unplug(id)
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+		defer cancel()
+		if _, err := leader.Propose(ctx, submit("lost")); err == nil {
+			t.Fatal("a leader without followers has committed")
+		}
+		leader.disk.PowerOff(func(int) int { return 0 })
+		_ = leader.Membership.TransferLeadership(t.Context()) // no error if it has lost the lead meanwhile
+		g.leader(t, id)
+	})
+}

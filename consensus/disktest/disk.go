@@ -140,6 +140,19 @@ func (d *Disk) Arrived(logs []*raft.Log) {
 	}
 }
 
+// GetLog reads an entry. It takes time to find that one is missing: a leader that hands over asks for an
+// entry that it has lost until a timer ends that, and the time of a test stands still while it asks.
+func (d *Disk) GetLog(index uint64, l *raft.Log) error {
+	err := d.InmemStore.GetLog(index, l)
+	d.mu.Lock()
+	off := d.off
+	d.mu.Unlock()
+	if err != nil && off {
+		time.Sleep(time.Millisecond)
+	}
+	return err
+}
+
 // StoreLog writes one entry.
 func (d *Disk) StoreLog(l *raft.Log) error { return d.StoreLogs([]*raft.Log{l}) }
 
