@@ -53,6 +53,16 @@ func (p *page) focused(selector string) {
 	p.until(20*time.Second, selector+" has the focus", fmt.Sprintf("document.activeElement.matches(%q)", selector))
 }
 
+// turn presses keys that lead to another page, and waits until that is loaded and has taken the focus.
+// What one waits for on it may be on the page before, too.
+func (p *page) turn(keys string) {
+	p.t.Helper()
+	before := eval[string](p, "location.hash")
+	p.press(keys)
+	p.until(20*time.Second, "the next page has the focus", fmt.Sprintf(
+		`location.hash !== %q && document.activeElement.id === "main" && !document.querySelector("main > .loading")`, before))
+}
+
 // TestAKeyboardIsEnough to log in, find a task, open it, cancel it, run it again, read its log, submit another and ask for rows.
 func TestAKeyboardIsEnough(t *testing.T) {
 	m := start(t, lab.Config{Nodes: 1, Slots: 2})
@@ -68,17 +78,15 @@ func TestAKeyboardIsEnough(t *testing.T) {
 	p.press(n.Key() + "\r")
 	p.says("● live")
 
-	p.press("gt")
+	p.turn("gt")
 	p.until(20*time.Second, "the list is there", `!!document.querySelector("main input[type=search]")`)
-	p.focused("#main")
 	p.tabTo("input[type=search]")
 	p.press("LONG")
 	p.until(20*time.Second, "the list is filtered", `location.hash.includes("LONG")`)
 	p.says("all 1")
 	p.tabTo("td a[href^='#/tasks/']")
-	p.press("\r")
+	p.turn("\r")
 	p.says("It has run on")
-	p.focused("#main")
 	p.tabTo("button.danger")
 	p.press("\r")
 	p.says("Really cancel it?")
@@ -86,10 +94,10 @@ func TestAKeyboardIsEnough(t *testing.T) {
 	p.says("Run again")
 	p.until(20*time.Second, "the focus is kept", `document.activeElement !== document.body`)
 	p.tabTo(".push button")
-	p.press("\r")
+	p.turn("\r")
 	p.says("It has run on")
 	p.tabTo("a[href$='/log']")
-	p.press("\r")
+	p.turn("\r")
 	p.says("Log of long one")
 	p.says("here it is")
 	p.tabTo(".output")
@@ -103,7 +111,7 @@ func TestAKeyboardIsEnough(t *testing.T) {
 	p.press("\x1b")
 	p.focused(".output")
 
-	p.press("gs")
+	p.turn("gs")
 	p.says("labmesh run --detach -- PROGRAM")
 	p.tabTo(`#submit-config\.args`)
 	p.press("echo by hand")
@@ -112,8 +120,8 @@ func TestAKeyboardIsEnough(t *testing.T) {
 	p.says("✓ Submitted")
 	p.focused("form button.first")
 
-	p.press("gq")
-	p.until(20*time.Second, "the field is there", `!!document.querySelector("main textarea")`)
+	p.turn("gq")
+	p.until(20*time.Second, "the field is there", `!!document.querySelector("main .sql-editor textarea")`)
 	p.tabTo("textarea")
 	p.press("SELECT 6 * 7 AS answer\x1b")
 	p.tabTo("button.first")
