@@ -69,8 +69,12 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 // noteDifferences says what the tests will find otherwise than here: a suite could pass that fails here.
 func (r *testRun) noteDifferences() {
 	a, p := r.a, &r.p
-	for _, name := range p.TestsAmong(r.f.ship.leftOut, missingShown) {
+	tests := p.TestsAmong(r.f.ship.leftOut, missingShown)
+	for _, name := range tests {
 		a.note("labmesh: not all tests run as they do here: %s", r.f.ship.bring(name))
+	}
+	if name := p.DataAmong(r.f.ship.leftOut); name != "" && len(tests) == 0 {
+		a.note("labmesh: tests that are made from files may be missing: %s", r.f.ship.bring(name))
 	}
 	if name := p.ConfigAbove(); name != "" {
 		a.note("labmesh: not all tests run as they do here: %s sets pytest up, and is above what --bundle sends", name)

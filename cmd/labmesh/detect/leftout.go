@@ -50,6 +50,46 @@ func (p *Suite) TestsAmong(leftOut []string, most int) (tests []string) {
 	return tests
 }
 
+// Where tests keep their data, and what builds, runs and editors leave there.
+var (
+	amongTests = regexp.MustCompile(`(^|/)(tests?|testing|test_?data|fixtures)/`)
+	leftOver   = regexp.MustCompile(`(^|/)(\.[^/]+|__pycache__|node_modules|[^/]*\.egg-info|htmlcov)(/|$)|(\.(py[co]|so|o|log|out|test|prof|swp|orig|bak|tmp)|~)$`)
+)
+
+// DataAmong finds, among paths that do not go to the workers, the first that may be data of the tests; "" where there is none.
+// Tests that are made from each file in a directory do not fail without: they are not there.
+func (p *Suite) DataAmong(leftOut []string) string {
+	if p.Framework == suiterun.Command {
+		return ""
+	}
+	for _, name := range leftOut {
+		if !amongTests.MatchString(name) || leftOver.MatchString(name) || !slices.ContainsFunc(p.Paths, func(asked string) bool { return beside(asked, name) }) {
+			continue
+		}
+		if !strings.HasSuffix(name, "/") {
+			return name
+		}
+		if dir := filepath.Join(p.Root, name); !isEnvironment(dir) {
+			for file := range testFiles(dir, testFilesLooked) {
+				if !leftOver.MatchString(filepath.Base(file)) {
+					return name
+				}
+			}
+		}
+	}
+	return ""
+}
+
+// beside reports whether a path lies below one that was asked for, or below the directory of tests that holds that.
+func beside(asked, name string) bool {
+	asked, _, _ = strings.Cut(asked, "::")
+	asked = path.Clean(strings.TrimSuffix(asked, "/..."))
+	if at := amongTests.FindStringIndex(asked); at != nil {
+		asked = asked[:at[1]]
+	}
+	return reaches(asked, name)
+}
+
 // reaches reports whether a path lies below one that was asked for, or is a conftest.py above it.
 func reaches(asked, name string) bool {
 	if dir, alone := strings.CutSuffix(asked, "::"); alone {

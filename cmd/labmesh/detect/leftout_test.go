@@ -1,6 +1,7 @@
 package detect
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -29,6 +30,33 @@ func TestTestsThatStayHereAreFound(t *testing.T) {
 		p := Suite{Framework: c.framework, Root: root, Paths: []string{c.path}}
 		if got := strings.Join(p.TestsAmong(leftOut, 4), " "); got != c.want {
 			t.Errorf("%s %s: %q, want %q", c.framework, c.path, got, c.want)
+		}
+	}
+}
+
+func TestDataThatStaysHereIsFound(t *testing.T) {
+	t.Parallel()
+	root := tree(t, map[string]string{
+		"tests/cases/deep/a.json": "", "tests/logs/a.log": "", "tests/env/pyvenv.cfg": "", "tests/__pycache__/a": "", "pkg/testdata/fuzz/FuzzA/1": "",
+	})
+	leftOver := strings.Fields("data.csv tests/.DS_Store tests/.hypothesis/ tests/__pycache__/ tests/a.py~ tests/logs/ tests/env/ tests/empty/ other/tests/a.log")
+	for _, c := range []struct {
+		framework  suiterun.Framework
+		path, name string
+		found      bool
+	}{
+		{suiterun.Pytest, ".", "tests/cases/", true},
+		{suiterun.Pytest, "tests", "tests/big.csv", true},
+		{suiterun.Unittest, "tests/unit/test_a.py::A", "tests/cases/", true},
+		{suiterun.Pytest, "other/tests", "tests/cases/", false},
+		{suiterun.Go, "./...", "pkg/testdata/fuzz/", true},
+		{suiterun.Go, "./pkg::TestA", "pkg/testdata/fuzz/", true},
+		{suiterun.Go, "./other/...", "pkg/testdata/fuzz/", false},
+		{suiterun.Command, ".", "tests/cases/", false},
+	} {
+		p := Suite{Framework: c.framework, Root: root, Paths: []string{c.path}}
+		if got := p.DataAmong(append(slices.Clone(leftOver), c.name)); c.found && got != c.name || !c.found && got != "" {
+			t.Errorf("%s %s without %s: %q", c.framework, c.path, c.name, got)
 		}
 	}
 }
