@@ -2,9 +2,12 @@ package main
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/dustin/go-humanize/english"
 
 	"github.com/labmesh/labmesh/suite"
 	suiterun "github.com/labmesh/labmesh/suite/run"
@@ -60,11 +63,32 @@ var pytestOptions = map[string]pytestOption{
 // distUnits are what the values of --dist keep together. Of a group, most tests are in one file.
 var distUnits = map[string]suite.Unit{"loadfile": suite.File, "loadgroup": suite.File, "loadscope": suite.Class}
 
+// pytestValues are the values that pytest takes for options which it does not get, and so cannot refuse.
+var pytestValues = map[string]string{
+	"-n": `-?\d+|auto|logical`, "--numprocesses": `-?\d+|auto|logical`, "--maxprocesses": `-?\d+`,
+	"--dist": "each|load|loadscope|loadfile|loadgroup|worksteal|no", "--lfnf": "all|none", "--last-failed-no-failures": "all|none",
+}
+
 // word is an option as it was given, with its value, or anything else.
 type word struct {
 	name, value string
 	valued      bool
 	given       []string // the arguments that it was made of
+}
+
+// check refuses an option of the table whose value is missing or wrong.
+func (w word) check() error {
+	o, known := pytestOptions[w.name]
+	values := pytestValues[w.name]
+	switch {
+	case o.value && !w.valued:
+		return usagef("%s: it takes a value", w.name)
+	case known && o.kind != refused && !o.value && w.valued:
+		return usagef("%s: it takes no value", w.name)
+	case values != "" && !regexp.MustCompile("^("+values+")$").MatchString(w.value):
+		return usagef("%s %s: it takes %s", w.name, w.value, english.OxfordWordSeries(strings.Split(strings.Replace(values, `-?\d+`, "a number", 1), "|"), "or"))
+	}
+	return nil
 }
 
 // takeArgs takes out the arguments after -- that concern the whole suite: for the part that one worker runs they would mean something else.
@@ -80,9 +104,8 @@ func takeArgs(a *app, f *testFlags, p *testPlan) error {
 	f.maxFail = configured
 	dist, warnings := p.settings.Dist, p.settings.MaxWarnings
 	for _, w := range pytestWords(p.Args) {
-		o := pytestOptions[w.name]
-		if o.value && !w.valued {
-			return usagef("%s: it takes a value", w.name)
+		if err := w.check(); err != nil {
+			return err
 		}
 		switch w.name {
 		case "--dist":
@@ -92,7 +115,7 @@ func takeArgs(a *app, f *testFlags, p *testPlan) error {
 		case "-n", "--numprocesses":
 			a.note("labmesh: %s %s is left out: the suite runs on all slots of the workers; --shards %[2]s bounds how many at the same time", w.name, w.value)
 		}
-		switch o.kind {
+		switch o := pytestOptions[w.name]; o.kind {
 		case refused:
 			return usagef("%s: %s", w.name, o.why)
 		case ours:

@@ -48,7 +48,10 @@ func TestArgumentsOfPytest(t *testing.T) {
 	if err := takeArgs(new(app), f, &p); err != nil || f.failFast || strings.Join(p.Args, " ") != "--maxfail=0" {
 		t.Errorf("--maxfail=0 against -x in the configuration: %q, %v, %v", p.Args, f.failFast, err)
 	}
-	for given, says := range map[string]string{"--pdb": "run that one test here", "--sw": "--fail-fast", "--maxfail=many": "a number", "--maxfail": "a value", "--fixtures": "pytest itself"} {
+	for given, says := range map[string]string{
+		"--pdb": "run that one test here", "--sw": "--fail-fast", "--maxfail=many": "a number", "--maxfail": "a value", "--fixtures": "pytest itself",
+		"--dist loadfiel": "loadfile, loadgroup", "-n many": "a number, auto, or logical", "--lfnf=some": "all or none", "--lf=0": "no value",
+	} {
 		p := testPlan{Suite: detect.Suite{Framework: suiterun.Pytest, Root: root, Args: strings.Fields(given)}}
 		if err := takeArgs(new(app), &testFlags{}, &p); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v, want %q", given, err, says)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -36,6 +37,7 @@ type goFlags struct {
 	profile   string   // where -coverprofile puts what was covered
 	dir       string   // of -outputdir, where that is put
 	rest      []string // all but these, each with its value
+	bare      string   // the last flag, where it takes a value and has none
 	own       []string // what follows the package: -args, and what the tests define
 }
 
@@ -51,9 +53,14 @@ func splitArgs(args []string) (f goFlags) {
 		if !has && slices.Contains(goValued, name) && i+1 < len(args) {
 			i++
 			value, arg = args[i], arg+"="+args[i]
+		} else if !has && slices.Contains(goValued, name) {
+			f.bare = arg
 		}
 		switch name {
 		case "v", "json":
+			if _, err := strconv.ParseBool(value); has && err != nil && value != "test2json" {
+				break // for Go to refuse
+			}
 			continue // -json says both, and so that a test's output without a newline at its end does not hide how it ended
 		case "run":
 			f.run = value
@@ -88,6 +95,8 @@ func (f *goFlags) takeOwn(args []string) {
 		if !has && name != "v" && i+1 < len(args) {
 			i++
 			value = args[i]
+		} else if !has && name != "v" {
+			f.bare = args[i]
 		}
 		switch name {
 		case "run":
@@ -133,7 +142,8 @@ func (f *goFlags) value(name string) (value string, given bool) {
 // on reports whether a flag without a value is given.
 func (f *goFlags) on(name string) bool {
 	value, given := f.value(name)
-	return given && value != "false" && value != "0"
+	is, err := strconv.ParseBool(value)
+	return given && (is || err != nil)
 }
 
 // selects are the flags that decide which packages and tests there are.
@@ -172,6 +182,9 @@ func CheckGo(args []string) error {
 		if slices.Contains(goProfiles, name) {
 			return fmt.Errorf("-%s: its file would stay on the worker; `labmesh run --bundle . --artifact FILE -- go test -%s=FILE ./PACKAGE` brings it back", name, name)
 		}
+	}
+	if f.bare != "" {
+		return fmt.Errorf("%s: it takes a value", f.bare)
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"regexp/syntax"
 	"slices"
 	"strconv"
 	"strings"
@@ -113,9 +114,10 @@ func (c *goChunk) goInto(file, home string, args []string) worker.Program {
 // which the next chunk gets.
 func (c *goChunk) ownCache() bool { return c.a.Task.Spec.Requirements.Sandbox == labmesh.SandboxBubble }
 
-// chosen reports whether a test would be run by these flags.
+// chosen reports whether a test would be run by these flags. By a pattern that is none, no test is: Go then gets it as it was
+// given, and says what is wrong.
 func (f goFlags) chosen(name string) bool {
-	if times, _ := f.value("count"); times == "0" {
+	if times, _ := f.value("count"); times == "0" || !isPattern(f.run) || !isPattern(f.skip) {
 		return false
 	}
 	if f.run != "" && !slices.ContainsFunc(alternatives(f.run), func(levels []string) bool { return matches(levels[0], name) }) {
@@ -124,7 +126,15 @@ func (f goFlags) chosen(name string) bool {
 	return f.skip == "" || !slices.ContainsFunc(alternatives(f.skip), func(levels []string) bool { return len(levels) == 1 && matches(levels[0], name) })
 }
 
-// matches reports whether Go would find that a pattern fits a name. It refuses those that are no patterns itself.
+// isPattern reports whether Go takes a value of -run or -skip.
+func isPattern(pattern string) bool {
+	return !slices.ContainsFunc(slices.Concat(alternatives(pattern)...), func(level string) bool {
+		_, err := syntax.Parse(strings.Map(spaceless, level), syntax.Perl)
+		return err != nil
+	})
+}
+
+// matches reports whether Go would find that a pattern fits a name.
 func matches(pattern, name string) bool {
 	re, err := regexp.Compile(strings.Map(spaceless, pattern))
 	return err != nil || re.MatchString(name)

@@ -85,6 +85,7 @@ func TestGoFlagsThatASuiteCannotHonour(t *testing.T) {
 		"-vet off -own -c=false -bench= -args -bench . -c": "", "-run -c": "",
 		"-c": "go test -c", "-o x": "brings it back", "-bench .": "--exclusive", "-test.bench=.": "--exclusive", "--fuzz FuzzX": "testdata/fuzz", "-list .": "go test -list",
 		"-cpuprofile p": "--artifact FILE", "-C sub": "among the paths", "./other -race": "packages stand before --",
+		"-race -run": "-run: it takes a value", "-coverprofile": "takes a value", "-args -test.skip": "takes a value", "-run= -args -own": "",
 	} {
 		err := CheckGo(strings.Fields(args))
 		if (err == nil) != (says == "") || err != nil && !strings.Contains(err.Error(), says) {

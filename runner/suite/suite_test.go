@@ -140,6 +140,14 @@ func TestGoArguments(t *testing.T) {
 	if f := (goFlags{run: "TestA/x|TestB/y"}); !f.chosen("TestA") || !f.chosen("TestB") || f.chosen("TestC") {
 		t.Error("each alternative of a pattern chooses tests")
 	}
+	for _, args := range []string{"-run *A", "-run A|[", "-run A|C/[", "-skip C/[", "-args -test.run=("} {
+		if splitArgs(strings.Fields(args)).chosen("TestA") {
+			t.Errorf("%s: Go would not get to refuse it", args)
+		}
+	}
+	if f := splitArgs(strings.Fields("-v=F -json=maybe -failfast=False")); f.on("failfast") || strings.Join(f.rest, " ") != "-json=maybe -failfast=False" {
+		t.Errorf("%+v", f)
+	}
 	if got := runPattern([]string{".::TestA/b.c/d"}, ""); got != `^TestA$/^b\.c$/^d$` {
 		t.Error(got)
 	}
