@@ -414,8 +414,12 @@ func TestWhatTestsCoverIsKept(t *testing.T) {
 	if osexec.Command("/usr/bin/python3", "-c", "import pytest, pytest_cov").Run() != nil {
 		t.Skip("no pytest-cov: apt-get install python3-pytest-cov")
 	}
-	c := runChunk(t, map[string]string{"pkg/__init__.py": "def f(n):\n    return n\n", "test_a.py": "import os, pkg\ndef test_a(): assert pkg.f(1)\ndef test_dies(): os._exit(3)\ndef test_b(): pass\n", "own.ini": "[pytest]\naddopts = --cov=pkg\n"},
-		suite.Config{Framework: suite.Pytest, Args: ids("-c own.ini --cov-report=xml:x.xml --cov-fail-under=100"), Cases: ids("test_a.py::test_a test_a.py::test_dies test_a.py::test_b")})
+	c := runChunk(t, map[string]string{
+		"pkg/__init__.py": "def f(n):\n    return n\n", "own.ini": "[pytest]\naddopts = --cov=pkg\n",
+		"conftest.py": "def pytest_collection_finish(session): session.config.pluginmanager.get_plugin('_cov').options.cov_fail_under = 100\n",
+		"test_a.py": "import os, pkg, runpy\ndef test_a(): assert pkg.f(1)\ndef test_dies(): os._exit(3)\n" +
+			"def test_b(): open('pkg/made.py', 'w').write('x = 1'); runpy.run_path('pkg/made.py'); os.remove('pkg/made.py')\n",
+	}, suite.Config{Framework: suite.Pytest, Args: ids("-c own.ini --cov-report=xml:x.xml --cov-fail-under=10"), Cases: ids("test_a.py::test_a test_a.py::test_dies test_a.py::test_b")})
 	if c.result.Passed != 2 || c.result.Crashed != 1 || len(c.order) != 3 {
 		t.Errorf("%s%+v", c.verdicts(), c.outcome)
 	}

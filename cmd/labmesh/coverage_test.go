@@ -53,4 +53,15 @@ func TestWhatWorkersCoveredIsOneReport(t *testing.T) {
 			t.Errorf("%s: %g %% misses %g, want %g: %v", name, total, missed, c.missed, err)
 		}
 	}
+
+	must.Do(t, os.WriteFile(".coveragerc", []byte("[run]\nof_another_version = 1\n"), 0o600))
+	must.Do(t, os.WriteFile("a.py", []byte("def ("), 0o600))
+	asked := pyAsked{Report: map[string]*string{"term": nil}}
+	if text, _, _, err := mergeCoverage(t.Context(), python, data, asked, root); err != nil || !strings.Contains(text, "WARNING: Couldn't parse") {
+		t.Errorf("pytest passes with what coverage.py warns of: %v\n%s", err, text)
+	}
+	must.Do(t, os.Remove("a.py"))
+	if _, _, _, err := mergeCoverage(t.Context(), python, data, asked, root); err == nil || !strings.Contains(err.Error(), "a.py: only a worker had") {
+		t.Errorf("a file that is not here: %v", err)
+	}
 }

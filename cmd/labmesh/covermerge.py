@@ -1,19 +1,23 @@
 """Puts together what the interpreters of a suite covered, and writes the reports that pytest was asked for.
 
 Given to an interpreter with -c, where pytest would have written them, and with the plan as JSON. Its last line is the total in percent,
-and then the total that is required if it is not reached, else 0.
+and then the total that is required if it is not reached, else 0. Stderr says why the reports are not whole.
 """
+from __future__ import annotations
+
 import json
 import os
+import re
 import sqlite3
 import sys
-from typing import Any, Dict, List, Optional
+import warnings
+from typing import Any
 
 import coverage
 from coverage.results import should_fail_under
 
 
-def locate(files: List[str], root: str) -> None:
+def locate(files: list[str], root: str) -> None:
     """Has data name files as coverage does here: those that ran in a copy of root are named as seen from there."""
     for file in files:
         data = sqlite3.connect(file)
@@ -22,7 +26,7 @@ def locate(files: List[str], root: str) -> None:
         data.close()
 
 
-def report(cov: coverage.Coverage, kind: str, more: Optional[str]) -> None:
+def report(cov: coverage.Coverage, kind: str, more: str | None) -> None:
     """Writes a report as pytest-cov calls it: its kind, and where it goes or what it leaves out."""
     if kind.startswith("term"):
         cov.report(show_missing=kind == "term-missing" or None, skip_covered=more == "skip-covered" or None, ignore_errors=True, file=sys.stdout)
@@ -32,14 +36,24 @@ def report(cov: coverage.Coverage, kind: str, more: Optional[str]) -> None:
         cov.annotate(ignore_errors=True, directory=more)
     elif kind in ("xml", "json", "lcov"):
         getattr(cov, kind + "_report")(ignore_errors=True, outfile=more)
-    elif kind == "markdown":
-        with open(more or "coverage.md", "w", encoding="utf-8") as f:
+    elif kind.startswith("markdown"):
+        with open(more or "coverage.md", "a" if kind.endswith("append") else "w", encoding="utf-8") as f:
             cov.report(output_format="markdown", ignore_errors=True, file=f)
 
 
+def warn(message: Warning | str, *_: object) -> None:
+    """Prints what coverage.py warns of. Pytest passes with that, but it would have had each file that ran."""
+    absent = re.search("No source for code: '(.*)'", str(message))
+    if absent:
+        print(f"the reports lack {absent[1]}: only a worker had it", file=sys.stderr)
+    else:
+        print(f"WARNING: {message}")
+
+
 def main() -> None:
-    plan: Dict[str, Any] = json.loads(sys.argv[1])
+    plan: dict[str, Any] = json.loads(sys.argv[1])
     asked = plan["asked"]
+    warnings.showwarning = warn
     here = os.path.realpath(plan["root"]) == os.path.realpath(".")  # what was asked for was typed here, and read there
     cov = coverage.Coverage(config_file=asked["config"] or True, source=asked["source"] if here else None)
     if asked["append"]:
@@ -56,7 +70,7 @@ def main() -> None:
         with open(os.devnull, "w", encoding="utf-8") as nowhere:
             total = cov.report(ignore_errors=True, file=nowhere)
     except coverage.CoverageException as e:
-        print("no report of coverage: %s" % e, file=sys.stderr)
+        print(f"WARNING: no report of coverage: {e}")
     required = cov.get_option("report:fail_under") if asked["fail_under"] is None else asked["fail_under"]
     precision = asked["precision"] or cov.get_option("report:precision")
     print(total, required if should_fail_under(total, required, precision) else 0)

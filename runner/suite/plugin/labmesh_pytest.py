@@ -291,6 +291,8 @@ def hooks(pytest, plugin, needs):
     """Hooks whose options need pytest itself."""
 
     class Wrapped:
+        required = None  # of coverage, by arguments or the configuration
+
         @pytest.hookimpl(hookwrapper=True)
         def pytest_load_initial_conftests(self, early_config: "Config") -> "Iterator[None]":
             if getattr(early_config.known_args_namespace, "cov_source", None):  # pytest-cov is about to start
@@ -304,10 +306,16 @@ def hooks(pytest, plugin, needs):
                     setattr(config.option, name, value)
             if not os.path.abspath(getattr(config.option, "basetemp", None) or ".").startswith(plugin.helpers.here):
                 config.option.basetemp = None  # pytest would clear it while other interpreters use it
-            coverage = config.pluginmanager.get_plugin("_cov")
-            if coverage is not None and not getattr(coverage.options, "no_cov", False):
-                leave_reports(coverage, config.option.cov_fail_under, plugin.plan["coverage"])
+            self.required = getattr(getattr(config.pluginmanager.get_plugin("_cov"), "options", None), "cov_fail_under", None)
             yield
+
+        @pytest.hookimpl(hookwrapper=True, trylast=True)
+        def pytest_runtestloop(self, session: "Session") -> "Iterator[None]":
+            yield  # pytest-cov is about to report. Until now a conftest.py may have changed what it is asked for.
+            coverage = session.config.pluginmanager.get_plugin("_cov")
+            if coverage is not None and not getattr(coverage.options, "no_cov", False):
+                now = coverage.options.cov_fail_under
+                leave_reports(coverage, session.config.option.cov_fail_under if now == self.required else now or 0, plugin.plan["coverage"])
 
         @pytest.hookimpl(hookwrapper=True)
         def pytest_runtest_protocol(self, item):
@@ -621,6 +629,8 @@ def free_of_place(file, place):
         data = sqlite3.connect(file)
         for here in sorted({os.path.join(place, ""), os.path.join(os.path.realpath(place), "")}):
             data.execute("UPDATE file SET path = substr(path, ?) WHERE substr(path, 1, ?) = ?", (len(here) + 1, len(here), here))
+        gone = [(at,) for at, path in data.execute("SELECT id, path FROM file") if not os.path.exists(os.path.join(place, path))]
+        data.executemany("DELETE FROM file WHERE id = ?", gone)  # no report has what tests wrote, ran and removed
         data.commit()
         data.close()
     except Exception as e:
