@@ -2,6 +2,9 @@ package main
 
 import (
 	"fmt"
+	"math"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -102,7 +105,7 @@ func takeArgs(a *app, f *testFlags, p *testPlan) error {
 	p.readSettings()
 	keep, configured := []string{}, p.settings.MaxFail
 	f.maxFail = configured
-	dist, warnings := p.settings.Dist, p.settings.MaxWarnings
+	dist, warnings, junit := p.settings.Dist, p.settings.MaxWarnings, p.settings.JUnit
 	for _, w := range pytestWords(p.Args) {
 		if err := w.check(); err != nil {
 			return err
@@ -112,6 +115,8 @@ func takeArgs(a *app, f *testFlags, p *testPlan) error {
 			dist = w.value
 		case "--max-warnings":
 			warnings = w.value
+		case "--junitxml", "--junit-xml":
+			junit = w.value
 		case "-n", "--numprocesses":
 			a.note("labmesh: %s %s is left out: the suite runs on all slots of the workers; --shards %[2]s bounds how many at the same time", w.name, w.value)
 		}
@@ -141,6 +146,18 @@ func takeArgs(a *app, f *testFlags, p *testPlan) error {
 		a.note("labmesh: pytest is to count warnings up to %d, so the suite runs in one piece; with --shards N each piece may have that many", most)
 	}
 	p.Args = keep
+	return f.junitOfPytest(junit)
+}
+
+// junitOfPytest has the report written that pytest is asked for, unless --junit names another. Like pytest it makes the directory.
+func (f *testFlags) junitOfPytest(file string) error {
+	if file == "" || f.junit != "" {
+		return nil
+	}
+	f.junit = file
+	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+		return usagef("--junitxml %s: %w", file, err)
+	}
 	return nil
 }
 
@@ -205,10 +222,10 @@ func (f *testFlags) takeOption(w word) error {
 		return number(&f.maxFail)
 	case "--collect-only", "--co":
 		f.collectOnly = true
-	case "--junitxml", "--junit-xml":
-		f.junit = orElse(f.junit, w.value)
-		return writable(f.junit)
 	case "--durations":
+		if w.value == "0" {
+			w.value = strconv.Itoa(math.MaxInt) // all
+		}
 		return number(&f.durations)
 	case "--lf", "--last-failed":
 		f.choice.LastFailed = true
@@ -243,7 +260,7 @@ func pytestWords(args []string) (words []word) {
 				args = slices.Concat(args[:i+1], []string{"-" + arg[2:]}, args[i+1:])
 			}
 		}
-		if pytestOptions[w.name].value && !w.valued && i+1 < len(args) {
+		if !w.valued && i+1 < len(args) && (pytestOptions[w.name].value || w.name == "--cov" && !strings.HasPrefix(args[i+1], "-")) {
 			w.value, w.valued, w.given = args[i+1], true, args[i:i+2]
 			i++
 		}

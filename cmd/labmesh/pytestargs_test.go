@@ -22,21 +22,23 @@ func TestArgumentsOfPytest(t *testing.T) {
 		args  string // what pytest still gets
 		flags func(*testFlags) bool
 	}{
-		"-x":                            {"", func(f *testFlags) bool { return f.failFast }},
-		"-xvs -k x":                     {"-s -k x", func(f *testFlags) bool { return f.failFast && len(f.shown) == 4 }},
-		"-rsN -rx":                      {"", func(f *testFlags) bool { return len(f.shown) == 2 }},
-		"--maxfail=3 -q":                {"-q --maxfail=3", func(f *testFlags) bool { return f.maxFail == 3 && !f.failFast }},
-		"--maxfail 1":                   {"", func(f *testFlags) bool { return f.failFast }},
-		"--co -m x":                     {"-m x", func(f *testFlags) bool { return f.collectOnly }},
-		"-n4 --dist loadfile":           {"", func(f *testFlags) bool { return f.together == "file" }},
-		"--dist=loadgroup":              {"", func(f *testFlags) bool { return f.together == "file" }},
-		"-n auto -p no:randomly":        {"-p no:randomly", func(f *testFlags) bool { return f.together == "" }},
-		"--durations 5 --junitxml=x":    {"", func(f *testFlags) bool { return f.durations == 5 && f.junit == "x" }},
-		"--ignore=slow --deselect a::b": {"--ignore=sub/slow --deselect=a::b", func(*testFlags) bool { return true }},
-		"--ignore-glob=s?ow":            {"--ignore-glob=sub/s?ow", func(*testFlags) bool { return true }},
-		"--lf --lfnf=none":              {"", func(f *testFlags) bool { return f.choice.LastFailed && f.choice.OrNone }},
-		"--ff --new-first":              {"", func(f *testFlags) bool { return f.choice.FailedFirst && f.choice.NewFirst }},
-		"-k -x --own=1 word -Werror":    {"-k -x --own=1 word -Werror", func(f *testFlags) bool { return !f.failFast }},
+		"-x":                             {"", func(f *testFlags) bool { return f.failFast }},
+		"-xvs -k x":                      {"-s -k x", func(f *testFlags) bool { return f.failFast && len(f.shown) == 4 }},
+		"-rsN -rx":                       {"", func(f *testFlags) bool { return len(f.shown) == 2 }},
+		"--maxfail=3 -q":                 {"-q --maxfail=3", func(f *testFlags) bool { return f.maxFail == 3 && !f.failFast }},
+		"--maxfail 1":                    {"", func(f *testFlags) bool { return f.failFast }},
+		"--co -m x":                      {"-m x", func(f *testFlags) bool { return f.collectOnly }},
+		"-n4 --dist loadfile":            {"", func(f *testFlags) bool { return f.together == "file" }},
+		"--dist=loadgroup":               {"", func(f *testFlags) bool { return f.together == "file" }},
+		"-n auto -p no:randomly":         {"-p no:randomly", func(f *testFlags) bool { return f.together == "" }},
+		"--durations 5 --junitxml=x":     {"", func(f *testFlags) bool { return f.durations == 5 && f.junit == "x" }},
+		"--junitxml=x --junit-xml a/b/y": {"", func(f *testFlags) bool { return f.junit == "a/b/y" && writable(f.junit) == nil }},
+		"--ignore=slow --deselect a::b":  {"--ignore=sub/slow --deselect=a::b", func(*testFlags) bool { return true }},
+		"--cov slow --cov --durations=0": {"--cov=sub/slow --cov", func(f *testFlags) bool { return f.durations > 1e6 }},
+		"--ignore-glob=s?ow":             {"--ignore-glob=sub/s?ow", func(*testFlags) bool { return true }},
+		"--lf --lfnf=none":               {"", func(f *testFlags) bool { return f.choice.LastFailed && f.choice.OrNone }},
+		"--ff --new-first":               {"", func(f *testFlags) bool { return f.choice.FailedFirst && f.choice.NewFirst }},
+		"-k -x --own=1 word -Werror":     {"-k -x --own=1 word -Werror", func(f *testFlags) bool { return !f.failFast }},
 	} {
 		a, f, p := &app{out: io.Discard, err: io.Discard}, &testFlags{}, testPlan{Suite: detect.Suite{Framework: suiterun.Pytest, Root: root, Args: strings.Fields(given)}}
 		if err := takeArgs(a, f, &p); err != nil || strings.Join(p.Args, " ") != want.args || !want.flags(f) {

@@ -90,13 +90,13 @@ func (r *testRun) conclude(ctx context.Context, rep *suiterun.Report, err error)
 	files, missing := r.artifacts(ctx, rep)
 	covered, uncovered := goCoverage(ctx, a, c, p, rep)
 	coverage, lacking := pythonCoverage(ctx, a, c, p, rep)
-	if f.junit != "" && (rep.Counts.Total > 0 || len(rep.Errors) > 0) {
+	if f.junit != "" { // also of no tests: an older report must not stand
 		if werr := writeSuiteJUnit(a, f.junit, rep, p); werr != nil {
 			return werr
 		}
 	}
 	verdict := suiteVerdict(rep, p, err)
-	defer r.summarize(ctx, rep, cmp.Or(verdict, lacking, uncovered, missing)) // also of no tests: an older summary must not stand
+	defer r.summarize(ctx, rep, cmp.Or(verdict, lacking, uncovered, missing)) // nor an older summary
 	if rep.Counts.Total > 0 || len(rep.Errors) > 0 {
 		var warnings []string
 		if slices.Contains(f.shown, shownWarnings) && !rep.Interrupted {

@@ -14,6 +14,7 @@ type Settings struct {
 	MaxFail     int    // failures that a run may have, 0 for any number
 	MaxWarnings string // warnings that it may have; "" for any number
 	Dist        string // how pytest-xdist shares out tests, as loadfile
+	JUnit       string // the file for its report, as seen from where it is started
 	Covers      bool   // pytest-cov measures
 }
 
@@ -25,6 +26,7 @@ var (
 	// Of each option the last counts.
 	stopOption     = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?(-x|--exitfirst|--maxfail[=\s"',]+\d+)(?:[\s"',\]]|$)`)
 	distOption     = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?--dist[=\s"',]+(\w+)`)
+	junitOption    = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?--junit-?xml[=\s"',]+([^\s"',\]$~]+)(?:[\s"',\]]|$)`)
 	warningsOption = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?--max-warnings[=\s"',]+(\d+)`)
 )
 
@@ -53,7 +55,7 @@ func (p *Suite) Settings(file string, overrides []string) (s Settings) {
 		s.MaxFail = 1
 	}
 	s.MaxWarnings = cmp.Or(group(warningsOption, addopts), warnings)
-	s.Dist, s.Covers = group(distOption, addopts), strings.Contains(addopts, "--cov")
+	s.Dist, s.JUnit, s.Covers = group(distOption, addopts), group(junitOption, addopts), strings.Contains(addopts, "--cov")
 	return s
 }
 

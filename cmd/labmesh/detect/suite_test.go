@@ -246,7 +246,7 @@ func TestSettingsAreThoseThatPytestTakes(t *testing.T) {
 		"tox.ini":          "[pytest]\naddopts = -x\n",
 		"a/pyproject.toml": "[tool.pytest]\naddopts = [\n  '--dist=loadfile',  # and not '-x' [yet]\n  '--max-warnings=2',\n]\n",
 		"ab/setup.cfg":     "[metadata]\n",
-		"c/pytest.toml":    "[pytest]\naddopts = \"\"\"\n--maxfail=2\n\"\"\"\n",
+		"c/pytest.toml":    "[pytest]\naddopts = \"\"\"\n--maxfail=2 --junit-xml 'out/r.xml'\n\"\"\"\n",
 	})
 	for _, c := range []struct {
 		paths, file, override string
@@ -256,7 +256,7 @@ func TestSettingsAreThoseThatPytestTakes(t *testing.T) {
 		{"a/t/test_a.py::test_it[/] a/u", "", "", Settings{Dist: "loadfile", MaxWarnings: "2"}},
 		{"a ab", "", "", Settings{Covers: true}},
 		{"ab", "", "", Settings{Covers: true}},
-		{"c", "", "", Settings{MaxFail: 2}},
+		{"c", "", "", Settings{MaxFail: 2, JUnit: "out/r.xml"}},
 		{"a", "tox.ini", "", Settings{MaxFail: 1}},
 		{".", "tox.ini", "addopts= max_warnings=7", Settings{MaxWarnings: "7"}},
 	} {
