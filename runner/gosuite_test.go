@@ -66,7 +66,7 @@ func TestGoSuite(t *testing.T) {
 		".::TestOK": "passed", ".::TestFail": "failed as asked", ".::TestSkip": "skipped not here", ".::TestSubs": "failed", ".::TestSubs/a_b": "passed", ".::TestSubs/bad": "failed in the subtest",
 		".::TestPanics": "crashed crashed while running TestPanics: panic: boom", ".::TestExits": "crashed crashed while running TestExits: it ended its program: no licence; ", ".::TestGoroutine": "crashed panic: elsewhere",
 		".::TestP1": "crashed", ".::TestP2": "passed", ".::TestQ": "crashed panic: in parallel", ".::TestSlow": "timeout slow indeed", ".::TestZ": "passed", ".::Example_two": "passed", ".::FuzzX": "passed", ".::FuzzX/seed#0": "passed",
-		"./sub::TestS": "passed", "./bad::TestB": "error undefined: nothing", ".::TestGone": "error no such test", "./nowhere::TestN": "error",
+		"./sub::TestS": "passed", "./bad::TestB": "error undefined: nothing\n[build failed]", ".::TestGone": "error no such test", "./nowhere::TestN": "error",
 	} {
 		v, text, _ := strings.Cut(says, " ")
 		c.want(t, id, labmesh.TestVerdict(v), text)

@@ -152,6 +152,20 @@ func TestAQuarantinedFailureDoesNotCount(t *testing.T) {
 	}
 }
 
+func TestQuarantineExcusesNoPackageThatDoesNotBuild(t *testing.T) {
+	t.Parallel()
+	list := casesOf("a")
+	list[0].Quarantined = true
+	q := suite.New(list, suite.Options{})
+	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1}})
+	bad := record("a", labmesh.TestError)
+	bad.Message, bad.Quarantined = "# m\n./a.go:3:1: undefined: x\n[build failed]\n", true
+	q.Recorded(hand(t, q, start).ID, suite.Source{}, 0, []labmesh.TestCase{bad}, start)
+	if n := q.Counts(); n.Bad != 1 || n.Quarantined != 0 {
+		t.Errorf("%+v", n)
+	}
+}
+
 func TestAMissedRecordIsNoticed(t *testing.T) {
 	t.Parallel()
 	q := suite.New(casesOf("a", "b"), suite.Options{})

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/estimate"
@@ -187,6 +188,9 @@ func (v *verdicts) ran(it *item, run Run, mine bool) (again bool) {
 		}
 		v.down[down] = !it.Case.Quarantined && !run.Quarantined // an error that does not count stands for none that does
 	}
+	if notBuilt(run) { // it counts as a file does that could not be collected
+		it.Case.Quarantined, run.Quarantined = false, false
+	}
 	if run.Verdict.Bad() || len(it.Runs) > 0 {
 		v.failures++
 	}
@@ -200,6 +204,11 @@ func (v *verdicts) ran(it *item, run Run, mine bool) (again bool) {
 	it.Case.Quarantined = it.Case.Quarantined || run.Quarantined
 	v.counts.add(&it.Result, 1)
 	return mine && v.settle(it)
+}
+
+// notBuilt reports whether a test did not run because its Go package does not build.
+func notBuilt(r Run) bool {
+	return r.Verdict == labmesh.TestError && strings.HasSuffix(strings.TrimSpace(r.Message), "[build failed]")
 }
 
 // settle says what follows from the last run of a case, and reports whether it is to be tried again.

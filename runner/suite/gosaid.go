@@ -17,7 +17,7 @@ type goSaid struct {
 func (s *goSaid) fail(e goEvent) {
 	why := s.text.String()
 	if b := s.builds[e.FailedBuild]; b != nil {
-		why = b.String()
+		why = b.String() + "[build failed]\n" // as Go ends what it says; suite/verdicts.go reads that
 	}
 	s.failed[e.Package] = why
 	s.text = keepEnds{}
