@@ -77,7 +77,7 @@ func (r *testRun) noteDifferences() {
 		a.note("labmesh: tests that are made from files may be missing: %s", r.f.ship.bring(name))
 	}
 	if name := p.ConfigAbove(); name != "" {
-		a.note("labmesh: not all tests run as they do here: %s sets pytest up, and is above what --bundle sends", name)
+		a.note("labmesh: not all tests run as they do here: %s sets pytest up, and is above what is sent: --bundle names a directory that holds both", name)
 	}
 	if dir := p.FromRoot("."); dir != "." && p.Framework != suiterun.Go {
 		a.note("labmesh: tests run in %s, not in %s: --bundle . sends this directory alone, and runs them in it", printable(p.Root), printable(dir))

@@ -128,8 +128,10 @@ func TestEachFileThatSetsPytestUpCounts(t *testing.T) {
 
 func TestAConfigurationAboveTheBundleIsFound(t *testing.T) {
 	t.Parallel()
-	root := tree(t, map[string]string{".git/HEAD": "", "tox.ini": "[pytest]\n", "a/pyproject.toml": "[project]\n", "a/b/conftest.py": "", "own/pytest.ini": ""})
-	for dir, want := range map[string]string{"": "", "/a/b": "../../tox.ini", "/own": ""} {
+	root := tree(t, map[string]string{
+		".git/HEAD": "", "tox.ini": "[pytest]\n", "a/pyproject.toml": "[project]\n", "a/b/conftest.py": "", "own/pytest.ini": "", "lib/conftest.py": "", "lib/sub/.git": "",
+	})
+	for dir, want := range map[string]string{"": "", "/a/b": "../../tox.ini", "/own": "", "/lib/sub": "../../tox.ini"} {
 		if got := (&Suite{Framework: suiterun.Pytest, Root: root + dir}).ConfigAbove(); got != want {
 			t.Errorf("%s: %q, want %q", dir, got, want)
 		}

@@ -2,6 +2,7 @@ package detect
 
 import (
 	"bytes"
+	"cmp"
 	"os"
 	"path/filepath"
 	"strings"
@@ -22,14 +23,15 @@ func holds(path, sign string) bool {
 }
 
 // ConfigAbove is the file that sets pytest up here and lies above what goes to the workers, as seen from that; "" where there is none.
+// Pytest looks for its configuration also above the git work tree, as for a submodule. A conftest.py there is taken for somebody else's.
 func (p *Suite) ConfigAbove() string {
-	top := Above(p.Root, ".git")
-	if p.Framework != suiterun.Pytest || top == "" {
+	if p.Framework != suiterun.Pytest {
 		return ""
 	}
+	top := cmp.Or(Above(p.Root, ".git"), p.Root)
 	for dir, up := p.Root, ""; ; dir, up = filepath.Dir(dir), up+"../" {
 		for _, config := range pytestConfigs {
-			if !holds(filepath.Join(dir, config.name), config.sign) {
+			if config.name == "conftest.py" && len(dir) < len(top) || !holds(filepath.Join(dir, config.name), config.sign) {
 				continue
 			}
 			if up != "" {
@@ -39,7 +41,7 @@ func (p *Suite) ConfigAbove() string {
 				return "" // pytest looks no further
 			}
 		}
-		if dir == top {
+		if dir == filepath.Dir(dir) {
 			return ""
 		}
 	}
