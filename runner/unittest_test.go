@@ -170,3 +170,30 @@ func TestThreadThatOutlivesTheTests(t *testing.T) {
 		t.Errorf("%s%+v", c.verdicts(), c.outcome)
 	}
 }
+
+// TestModulesAreNamedAsTheirImportsNeed: each of these suites passes at home, by `python -m unittest`, with its file or with `discover -s`.
+func TestModulesAreNamedAsTheirImportsNeed(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	b := newBed(t)
+	for _, c := range []struct{ path, others, file, imports, name string }{
+		{"t", "t/__init__.py t/u/__init__.py t/helpers.py", "t/u/test_a.py", "import helpers", "t.u.test_a"},
+		{"t", "t/helpers.py", "t/test_a.py", "import helpers", "test_a"},
+		{"t", "t/helpers.py", "t/test_a.py", "from . import helpers", "t.test_a"},
+		{"ns", "ns/p/__init__.py", "ns/p/test_a.py", "import ns.p", "ns.p.test_a"},
+		{"json", "", "json/test_a.py", "import json", "test_a"},
+		{"time", "", "time/test_a.py", "import time", "test_a"},
+		{".", "__init__.py t/__init__.py", "t/test_a.py", "import t", "t.test_a"},
+		{".", "__init__.py m.py", "test_a.py", "from . import m", "work.test_a"},
+		{"v1.2", "v1.2/__init__.py", "v1.2/test_a.py", "", "test_a"},
+	} {
+		tree := map[string]string{c.file: c.imports + "\nimport unittest\nclass T(unittest.TestCase):\n    def test_it(self): self.assertEqual(__name__, '" + c.name + "')\n"}
+		for _, other := range strings.Fields(c.others) {
+			tree[other] = ""
+		}
+		got := b.run(t, b.attempt(t, tree, suite.Config{Framework: suite.Unittest, Paths: ids(c.path), Cases: ids(c.file + "::T::test_it")}))
+		if got.verdicts() != c.file+"::T::test_it passed\n" {
+			t.Errorf("%+v: %s%v", c, got.verdicts(), got.cases)
+		}
+	}
+}

@@ -9,6 +9,7 @@ import sys
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 import labmesh_events as helpers
+from labmesh_modules import is_package, load, module_name
 from labmesh_times import Stopwatch
 
 sys.path.remove(HERE)
@@ -18,8 +19,6 @@ import argparse
 import contextlib
 import copy
 import fnmatch
-import importlib
-import importlib.util
 import itertools
 import traceback
 import unittest
@@ -51,7 +50,7 @@ def walk(path, pattern, packages=True, above=()):
         yield os.path.normpath(path)
         return
     own = os.path.join(path, "__init__.py")
-    if packages and os.path.exists(place(own)) and not fnmatch.fnmatch("__init__.py", pattern):
+    if packages and is_package(path) and not fnmatch.fnmatch("__init__.py", pattern):
         yield os.path.normpath(own)
         package = sys.modules.get(module_name(own)[1])
         if package is None or hasattr(package, "load_tests"):
@@ -67,38 +66,6 @@ def walk(path, pattern, packages=True, above=()):
                 yield from walk(at, pattern, within, above)
         elif fnmatch.fnmatch(name, pattern) and unittest.loader.VALID_MODULE_NAME.match(name):
             yield os.path.normpath(at)
-
-
-def module_name(file):
-    """The first directory above a file that is no package, and the name of the file's module below it."""
-    top = os.path.dirname(os.path.normpath(place(file)))
-    parts = [os.path.splitext(os.path.basename(file))[0]]
-    while os.path.exists(os.path.join(top, "__init__.py")):
-        parts.insert(0, os.path.basename(top))
-        top = os.path.dirname(top)
-    if parts[-1] == "__init__" and len(parts) > 1:
-        parts.pop()
-    return top, ".".join(parts)
-
-
-def load(file):
-    """The module of a file, imported under its name below the first directory that is no package."""
-    top, name = module_name(file)
-    if top not in sys.path:
-        sys.path.insert(0, top)
-    here = os.path.realpath(place(file))
-    known = sys.modules.get(name)
-    if known is None:
-        importlib.invalidate_caches()
-        known = importlib.import_module(name)
-    if os.path.realpath(getattr(known, "__file__", None) or "") == here:
-        return known
-    name = "labmesh_%s_%d" % (name.replace(".", "_"), len(sys.modules))  # another file has that name
-    spec = importlib.util.spec_from_file_location(name, place(file))
-    module = importlib.util.module_from_spec(spec)
-    sys.modules[name] = module
-    spec.loader.exec_module(module)
-    return module
 
 
 def flatten(tests, around=()):
@@ -428,6 +395,7 @@ def collect(plan, events, opts, around):
     loader, seen_files, taken = unittest.defaultTestLoader, set(), {}  # which modules may set up otherwise
     loader.testNamePatterns = [p if "*" in p else "*%s*" % p for p in opts.patterns] or None
     paths = helpers.paths_of(plan, events)
+    starts = [at if os.path.isdir(at) else os.path.dirname(at) for at in (os.path.normpath(place(path.partition("::")[0])) for path in paths)]
     for path in paths:
         for file in walk(path.partition("::")[0], opts.pattern):
             if file in seen_files:
@@ -436,7 +404,7 @@ def collect(plan, events, opts, around):
             events.write("importing", id=file)
             found, seen = [], {}
             try:
-                module = load(file)
+                module = load(file, starts)
                 found = list(flatten(loader.loadTestsFromModule(module, pattern=opts.pattern)))
             except unittest.SkipTest as e:
                 helpers.say_skipped(events, plan.get("share"), file, str(e))
