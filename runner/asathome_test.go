@@ -330,3 +330,16 @@ Scenarios::test_some failed
 		t.Errorf("%s, want\n%s", got, want)
 	}
 }
+
+// TestARootThatIsAPackageHasItsName: at home pytest puts the directory above it on the path.
+func TestARootThatIsAPackageHasItsName(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	b := newBed(t)
+	tree := map[string]string{"__init__.py": "", "m.py": "", "t/__init__.py": "", "t/test_a.py": "def test_it(): from optics import m\n"}
+	a := b.attempt(t, tree, suite.Config{Framework: suite.Pytest, Paths: ids("t"), Cases: ids("t/test_a.py::test_it")})
+	a.Task.Spec.Labels = map[string]string{"repository": "optics"}
+	if c := b.run(t, a); c.verdicts() != "t/test_a.py::test_it passed\n" {
+		t.Error(c.verdicts(), c.cases)
+	}
+}

@@ -37,7 +37,8 @@ type plan struct {
 	FailFast   bool     `json:"fail_fast,omitempty"`
 	Quarantine []string `json:"quarantine,omitempty"`
 	HashSeed   string   `json:"hash_seed,omitempty"`
-	Events     string   `json:"events"` // files for what it writes
+	Repository string   `json:"repository,omitempty"` // by which tests import a root that is a package
+	Events     string   `json:"events"`               // files for what it writes
 	Stack      string   `json:"stack"`
 	Cache      string   `json:"cache"`
 	Coverage   string   `json:"coverage"`
@@ -190,6 +191,7 @@ func (c *pyChunk) writePlan(n int, p plan) (plan, error) {
 	p.Events, p.Stack, p.Cache = c.file("events."+number), c.file("stack."+number), filepath.Join(c.a.Tmp(), "pytest_cache")
 	p.Coverage, p.HashSeed = c.file(pyCoverOf+number), c.hashSeed()
 	p.Compiled, p.Released, p.Listed = c.file(compiledName), c.file(releasedName), c.file(listedName)
+	p.Repository = c.a.Task.Spec.Labels["repository"]
 	if n > 0 {
 		p.Before = c.work.written
 	}

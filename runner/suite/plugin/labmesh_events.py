@@ -394,7 +394,17 @@ def load_plan() -> dict:
     if "PYTHONIOENCODING" not in os.environ and hasattr(sys.stdout, "reconfigure"):
         for stream in sys.stdout, sys.stderr:
             stream.reconfigure(encoding="utf-8", errors="backslashreplace")
+    name_root(plan.get("repository", ""), os.path.join(os.path.dirname(plan["events"]), "named"))
     return plan
+
+
+def name_root(name: str, links: str) -> None:
+    """Has Python find a root that is a package by the name that it has at home, unless another module has that."""
+    if name.isidentifier() and os.path.exists(os.path.join(here, "__init__.py")):
+        with contextlib.suppress(OSError):  # an interpreter before has made it
+            os.makedirs(links, exist_ok=True)
+            os.symlink(here, os.path.join(links, name))
+        sys.path.append(links)
 
 
 def open_stack(plan: dict) -> int:
