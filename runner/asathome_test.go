@@ -343,3 +343,14 @@ func TestARootThatIsAPackageHasItsName(t *testing.T) {
 		t.Error(c.verdicts(), c.cases)
 	}
 }
+
+// TestFixturesSeeAllTestsOfTheSession: pytest-django sets up the databases that those need, once.
+func TestFixturesSeeAllTestsOfTheSession(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	tree := map[string]string{"test_a.py": "def test_a(request): assert len(request.session.items) == 3\ndef test_b(): assert 0\ndef test_c(): pass\n"}
+	c := runChunk(t, tree, suite.Config{Framework: suite.Pytest, Paths: ids("."), Cases: ids("test_a.py::test_a test_a.py::test_c")})
+	if c.verdicts() != "test_a.py::test_a passed\ntest_a.py::test_c passed\n" || !c.outcome.OK {
+		t.Error(c.verdicts(), c.cases, c.outcome)
+	}
+}

@@ -6,6 +6,7 @@ PYTHONPATH, so nothing of it is seen by tests or by what they start.
 import copy
 import os
 import sys
+from collections import Counter
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -43,6 +44,7 @@ class Plugin:
         self.root, self.files = ".", {}  # from where pytest names what it collects, as seen from here, and files by these names
         self.needs, self.aside = None, False  # what tests depend on, and whether that runs
         self.all, self.successor, self.predecessor = [], {}, {}  # the tests that were collected, and of each among them
+        self.mine, self.shown = [], []  # those that this interpreter is to run, and all as tests and fixtures see them
         self.item, self.midway = None, set()  # the test at hand, and nodes of which others ran the first tests
         self.stints = {}  # once a shared fixture has failed
         self.want = None
@@ -116,7 +118,7 @@ class Plugin:
 
     def choose(self, items: list) -> None:
         """Leaves of all items those that this interpreter is to run."""
-        self.all = list(items)
+        self.all, self.shown = list(items), list(items)
         self.successor, self.predecessor = dict(zip(items, items[1:])), dict(zip(items[1:], items))
         if self.share:
             self.claims.know(items)
@@ -257,9 +259,12 @@ class Plugin:
 
     def next(self, item):
         """The test that comes after item. From now on nobody else runs it."""
-        items = item.session.items
+        items = self.mine if item.session.items is self.shown else item.session.items
         while self.at < len(items) and items[self.at] is not item:
             self.at += 1
+        if len(self.shown) != len(self.all):  # a test has added some, or taken some away
+            items[self.at + 1:self.at + 1] = (Counter(self.shown) - Counter(self.all)).elements()
+            self.all = list(self.shown)
         self.over = item
         self.watch.lap()
         if self.claims.next(items, self.at + 1):
@@ -319,12 +324,16 @@ def hooks(pytest, plugin, needs):
 
         @pytest.hookimpl(hookwrapper=True)
         def pytest_runtest_protocol(self, item):
+            # Fixtures look at the session's tests to set up what those need, and this interpreter may yet take on any of them.
+            session, before = item.session, item.session.items
+            if before is not plugin.shown:
+                plugin.mine, session.items = before, plugin.shown
             plugin.arrive(item)
             plugin.prepare(item)
             plugin.begin()
             plugin.within = True
             took = yield
-            plugin.within = False
+            plugin.within, session.items = False, before
             if not (plugin.said or took.excinfo):
                 plugin.silent[item.nodeid] = True
             plugin.end()
