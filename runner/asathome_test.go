@@ -354,3 +354,19 @@ func TestFixturesSeeAllTestsOfTheSession(t *testing.T) {
 		t.Error(c.verdicts(), c.cases, c.outcome)
 	}
 }
+
+// TestSnapshotsOfOtherTestsAreNotUnused, by a plugin that has of syrupy its name and its verdict.
+func TestSnapshotsOfOtherTestsAreNotUnused(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	tree := map[string]string{
+		"syrupy.py": "def pytest_configure(config): config._syrupy = object()\ndef pytest_sessionfinish(session): session.exitstatus = 1\n",
+		"test_a.py": "def test_a(): pass\ndef test_b(): pass\n",
+	}
+	for cases, ok := range map[string]bool{"test_a.py::test_a": true, "test_a.py::test_a test_a.py::test_b": false} {
+		c := runChunk(t, tree, suite.Config{Framework: suite.Pytest, Paths: ids("."), Args: ids("-p syrupy"), Cases: ids(cases)})
+		if c.outcome.OK != ok {
+			t.Errorf("%s: %s%+v", cases, c.verdicts(), c.outcome)
+		}
+	}
+}

@@ -117,6 +117,11 @@ func takeArgs(a *app, f *testFlags, p *testPlan) error {
 			warnings = w.value
 		case "--junitxml", "--junit-xml":
 			junit = w.value
+		case "--snapshot-update":
+			if f.shards == "" {
+				f.shards = "1"
+				a.note("labmesh: tests share their files of snapshots, so the suite runs in one piece; --artifact PATTERN brings those back")
+			}
 		case "-n", "--numprocesses":
 			a.note("labmesh: %s %s is left out: the suite runs on all slots of the workers; --shards %[2]s bounds how many at the same time", w.name, w.value)
 		}

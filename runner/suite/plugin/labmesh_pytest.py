@@ -17,6 +17,8 @@ if TYPE_CHECKING:
     from _pytest.nodes import Node
     from pytest import Config, Item, Parser, Session, TestReport
 
+    from labmesh_events import Events
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 CAPTURE_MAX = 1 << 20  # bytes of captured output that are kept, from its beginning and its end each
 NO_TESTS = 5  # exit code of pytest
@@ -316,8 +318,10 @@ def hooks(pytest, plugin, needs):
 
         @pytest.hookimpl(hookwrapper=True, trylast=True)
         def pytest_runtestloop(self, session: "Session") -> "Iterator[None]":
-            yield  # pytest-cov is about to report. Until now a conftest.py may have changed what it is asked for.
-            coverage = session.config.pluginmanager.get_plugin("_cov")
+            yield
+            if len(session.items) < len(plugin.all):
+                spare_snapshots(session.config, plugin.events)
+            coverage = session.config.pluginmanager.get_plugin("_cov")  # it is about to report: a conftest.py may have changed what
             if coverage is not None and not getattr(coverage.options, "no_cov", False):
                 now = coverage.options.cov_fail_under
                 leave_reports(coverage, session.config.option.cov_fail_under if now == self.required else now or 0, plugin.plan["coverage"])
@@ -611,6 +615,17 @@ def configuration(plan: dict, paths: "list[str]") -> "list[str]":
         return [] if os.path.commonpath([here, root]) == here else ["--rootdir=" + here]
     except Exception:
         return ["--rootdir=" + here]
+
+
+def spare_snapshots(config: "Config", events: "Events") -> None:
+    """Keeps syrupy from taking the snapshots of tests that others run for unused. It does not look for such under pytest-xdist either."""
+    snapshots = getattr(config, "_syrupy", None)
+    if snapshots is None or not config.pluginmanager.has_plugin("syrupy"):
+        return
+    if hasattr(snapshots, "flush_snapshot_write_queue"):
+        snapshots.flush_snapshot_write_queue()
+    config.pluginmanager.unregister(name="syrupy")
+    events.write("warning", text="syrupy has not looked for unused snapshots: it does with --shards 1")
 
 
 def leave_reports(coverage, fail_under, file):
