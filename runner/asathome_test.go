@@ -235,7 +235,7 @@ func TestOptionsOfPytestMeanWhatTheyDoAtHome(t *testing.T) {
 		"sub/test_a.py":   "def test_temp(tmp_path): assert not str(tmp_path).startswith('" + shared + "')\ndef test_deselected(): assert 0\ndef test_dropped(): assert 0\n",
 	}
 	c := runChunk(t, tree, suite.Config{Framework: suite.Pytest, Share: &suite.Share{Parts: 1}, Paths: []string{"sub"}, Args: []string{"--basetemp=" + shared, "--deselect=sub/test_a.py::test_deselected"}})
-	if got, want := c.verdicts(), "sub/test_a.py::test_temp passed\nsub/test_a.py::test_dropped skipped\n"; got != want {
+	if got, want := c.verdicts(), "sub/test_a.py::test_temp passed\n"; got != want {
 		t.Errorf("%s%+v, want\n%s", got, c.outcome, want)
 	}
 }
@@ -348,7 +348,7 @@ func TestARootThatIsAPackageHasItsName(t *testing.T) {
 func TestFixturesSeeAllTestsOfTheSession(t *testing.T) {
 	t.Parallel()
 	needPytest(t)
-	tree := map[string]string{"test_a.py": "def test_a(request): assert len(request.session.items) == 3\ndef test_b(): assert 0\ndef test_c(): pass\n"}
+	tree := map[string]string{"conftest.py": "def pytest_collection_finish(session): assert len(session.items) == 3\n", "test_a.py": "def test_a(request): assert len(request.session.items) == 3\ndef test_b(): assert 0\ndef test_c(): pass\n"}
 	c := runChunk(t, tree, suite.Config{Framework: suite.Pytest, Paths: ids("."), Cases: ids("test_a.py::test_a test_a.py::test_c")})
 	if c.verdicts() != "test_a.py::test_a passed\ntest_a.py::test_c passed\n" || !c.outcome.OK {
 		t.Error(c.verdicts(), c.cases, c.outcome)

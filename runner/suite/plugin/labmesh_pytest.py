@@ -131,13 +131,13 @@ class Plugin:
                 self.ids[items[at].nodeid] = name
             items[:] = [item for item in items if self.id_of(item) in self.want]
 
-    def collected(self, session: "Session", chosen: list) -> None:
+    def collected(self, session: "Session") -> None:
         """Says which items were chosen, or which of those asked for are not there."""
         if self.want is None:
-            for item in chosen:
+            for item in session.items:
                 self.events.write("item", id=self.id_of(item))
         else:
-            missing = self.want.difference(self.id_of(item) for item in chosen)
+            missing = self.want.difference(self.id_of(item) for item in session.items)
             for nodeid in self.plan["cases"]:
                 if nodeid in missing:
                     self.events.write("missing", id=nodeid)
@@ -374,17 +374,14 @@ def hooks(pytest, plugin, needs):
 
         @pytest.hookimpl(hookwrapper=True, tryfirst=True)
         def pytest_collection_finish(self, session: "Session") -> "Iterator[None]":
-            # Not earlier: a conftest.py may wrap pytest_collection_modifyitems, and then has the last word there.
+            # Not earlier: a conftest.py may wrap pytest_collection_modifyitems, and here prepare each test, or drop it.
+            yield
             if hasattr(session.config, "labmesh_session"):  # else the collection broke off
                 settle_names(session.items, plugin, pytest.File)
                 plugin.needs = needs.Needs(session.config)
                 plugin.needs.know(session.items)
                 plugin.choose(session.items)
-            chosen = list(session.items)
-            yield
-            left = {item.nodeid for item in session.items}
-            plugin.silent.update((item.nodeid, True) for item in chosen if item.nodeid not in left and not plugin.plan.get("collect"))
-            plugin.collected(session, chosen)
+            plugin.collected(session)
 
     return Wrapped()
 
