@@ -14,7 +14,7 @@ type Settings struct {
 	MaxFail     int    // failures that a run may have, 0 for any number
 	MaxWarnings string // warnings that it may have; "" for any number
 	Dist        string // how pytest-xdist shares out tests, as loadfile
-	JUnit       string // the file for its report, as seen from where it is started
+	JUnit       string // the file for its report, if that is below where it is started
 	Covers      bool   // pytest-cov measures
 }
 
@@ -55,7 +55,10 @@ func (p *Suite) Settings(file string, overrides []string) (s Settings) {
 		s.MaxFail = 1
 	}
 	s.MaxWarnings = cmp.Or(group(warningsOption, addopts), warnings)
-	s.Dist, s.JUnit, s.Covers = group(distOption, addopts), group(junitOption, addopts), strings.Contains(addopts, "--cov")
+	s.Dist, s.Covers = group(distOption, addopts), strings.Contains(addopts, "--cov")
+	if report := group(junitOption, addopts); filepath.IsLocal(report) { // tests that are to run elsewhere do not get to write everywhere here
+		s.JUnit = report
+	}
 	return s
 }
 

@@ -243,7 +243,7 @@ func TestSettingsAreThoseThatPytestTakes(t *testing.T) {
 	t.Parallel()
 	root := tree(t, map[string]string{
 		"pytest.ini":       "[pytest]\naddopts = -q\n  # -x\n# max_warnings = 1\n  --cov=m\n",
-		"tox.ini":          "[pytest]\naddopts = -x\n",
+		"tox.ini":          "[pytest]\naddopts = -x --junitxml=../r.xml\n",
 		"a/pyproject.toml": "[tool.pytest]\naddopts = [\n  '--dist=loadfile',  # and not '-x' [yet]\n  '--max-warnings=2',\n]\n",
 		"ab/setup.cfg":     "[metadata]\n",
 		"c/pytest.toml":    "[pytest]\naddopts = \"\"\"\n--maxfail=2 --junit-xml 'out/r.xml'\n\"\"\"\n",

@@ -321,7 +321,8 @@ def hooks(pytest, plugin, needs):
             yield
             if len(session.items) < len(plugin.all):
                 spare_snapshots(session.config, plugin.events)
-            coverage = session.config.pluginmanager.get_plugin("_cov")  # it is about to report: a conftest.py may have changed what
+            # pytest-cov is about to report. Until now a conftest.py may have changed what it is asked for.
+            coverage = session.config.pluginmanager.get_plugin("_cov")
             if coverage is not None and not getattr(coverage.options, "no_cov", False):
                 now = coverage.options.cov_fail_under
                 leave_reports(coverage, session.config.option.cov_fail_under if now == self.required else now or 0, plugin.plan["coverage"])
