@@ -188,7 +188,7 @@ func TestModulesAreNamedAsTheirImportsNeed(t *testing.T) {
 		{"v1.2", "v1.2/__init__.py", "v1.2/test_a.py", "", "test_a"},
 	} {
 		tree := map[string]string{c.file: c.imports + "\nimport unittest\nclass T(unittest.TestCase):\n    def test_it(self): self.assertEqual(__name__, '" + c.name + "')\n"}
-		for _, other := range strings.Fields(c.others) {
+		for other := range strings.FieldsSeq(c.others) {
 			tree[other] = ""
 		}
 		got := b.run(t, b.attempt(t, tree, suite.Config{Framework: suite.Unittest, Paths: ids(c.path), Cases: ids(c.file + "::T::test_it")}))
