@@ -13,6 +13,9 @@ import (
 // addedOptions has options that pytest adds to those of its command line.
 const addedOptions = "PYTEST_ADDOPTS"
 
+// testDir says where tests of Python begin, from the root of what is sent. It is no field of a chunk: older workers would refuse that.
+const testDir = "MESH_TEST_DIR"
+
 // pythonShaping are the variables that turn the checks of Python on or off, and the one that names the settings of Django.
 var pythonShaping = []string{"PYTHONWARNINGS", "PYTHONDEVMODE", "PYTHONOPTIMIZE", "PYTHONWARNDEFAULTENCODING", "PYTHONASYNCIODEBUG", "PYTHONUTF8", "PYTHONHASHSEED", "PYTHONINTMAXSTRDIGITS", "DJANGO_SETTINGS_MODULE"}
 
@@ -62,6 +65,9 @@ func asHere(a *app, f *testFlags, p *testPlan) error {
 			term = "xterm-256color"
 		}
 		f.env = append(slices.Clone(f.env), "TERM="+term)
+	}
+	if dir := p.FromRoot("."); dir != "." && !given(testDir) && (p.Framework == suiterun.Pytest || p.Framework == suiterun.Unittest) {
+		f.env = append(slices.Clone(f.env), testDir+"="+dir)
 	}
 	names := slices.Concat(shaping[p.Framework], shapingAll)
 	if locale := a.getenv("LC_ALL"); locale == "C" || locale == "POSIX" { // a worker may lack any other

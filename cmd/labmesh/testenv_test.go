@@ -59,6 +59,29 @@ func TestTheEnvironmentHereShapesTheSuite(t *testing.T) {
 	}
 }
 
+func TestPythonBeginsWhereTheCommandWasTyped(t *testing.T) {
+	root := tree(t, map[string]string{"services/api/test_a.py": ""})
+	a := newApp(nil, nil, io.Discard, func(string) (string, bool) { return "", false })
+	for _, c := range []struct {
+		framework        suiterun.Framework
+		dir, given, want string
+	}{
+		{suiterun.Pytest, "services/api", "", "MESH_TEST_DIR=services/api"},
+		{suiterun.Unittest, "services", "", "MESH_TEST_DIR=services"},
+		{suiterun.Pytest, "services", "MESH_TEST_DIR=.", "MESH_TEST_DIR=."},
+		{suiterun.Pytest, ".", "", ""},
+		{suiterun.Pytest, "..", "", ""},
+		{suiterun.Command, "services", "", ""},
+	} {
+		t.Chdir(filepath.Join(root, c.dir))
+		f := &testFlags{}
+		f.env = strings.Fields(c.given)
+		if err := asHere(a, f, &testPlan{Suite: detect.Suite{Framework: c.framework, Root: root}}); err != nil || strings.Join(f.env, " ") != c.want {
+			t.Errorf("%+v: %v, %q", c, err, f.env)
+		}
+	}
+}
+
 // TestGoflagsChooseTestsToo, unless the command line says otherwise.
 func TestGoflagsChooseTestsToo(t *testing.T) {
 	t.Parallel()

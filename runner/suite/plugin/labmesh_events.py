@@ -26,6 +26,7 @@ _own = SimpleNamespace(open=os.open, write=os.write, pread=os.pread, fstat=os.fs
                        dumps=json.JSONEncoder().encode, loads=json.JSONDecoder().decode, clock=time.perf_counter, sleep=time.sleep)
 _pid = os.getpid()
 here = os.getcwd()  # where the suite is: modules and tests may go elsewhere
+start = os.path.normpath(os.path.join(here, os.environ.pop("MESH_TEST_DIR", ".")))  # where its tests begin
 
 PATIENCE_PART = 0.5  # of the time that it took to collect a suite: for more tests of it to come, before another must collect it again
 PATIENCE_LEAST, PATIENCE_MOST = 2, 20  # seconds: who runs the suite says when there will be no more
@@ -373,10 +374,10 @@ def below(path: str, some: "set[str]") -> bool:
 def paths_of(plan: dict, events: Events) -> "list[str]":
     """What to collect: the whole suite, also for a few of its tests. These may need what another file does when it is imported."""
     def there(path: str) -> bool:
-        return os.path.exists(path.partition("::")[0])
+        return os.path.exists(os.path.join(here, path.partition("::")[0]))
 
     paths = [path for path in plan.get("suite") or [] if there(path)]
-    whole = {os.path.abspath(path.partition("::")[0]) for path in paths}
+    whole = {os.path.abspath(os.path.join(here, path.partition("::")[0])) for path in paths}
     for path in plan["paths"]:
         if there(path) and not below(path.partition("::")[0], whole):
             paths.append(path)
@@ -396,6 +397,30 @@ def load_plan() -> dict:
             stream.reconfigure(encoding="utf-8", errors="backslashreplace")
     name_root(plan.get("repository", ""), os.path.join(os.path.dirname(plan["events"]), "named"))
     return plan
+
+
+def enter() -> None:
+    """Goes to where the tests begin, and puts that first on the path, as python3 -m does. What was not sent is there, and empty."""
+    os.makedirs(start, exist_ok=True)
+    os.chdir(start)
+    sys.path[0] = os.environ["PWD"] = start
+    if start != here:
+        sys.path.append(here)
+
+
+def from_start(path: str) -> str:
+    """A path from the root, as seen from where the tests begin."""
+    file, colons, rest = path.partition("::")
+    return path if start == here or os.path.isabs(file) else os.path.relpath(os.path.join(here, file), start) + colons + rest
+
+
+def with_root(text: str) -> str:
+    """A message of pytest with its places as seen from the root, like the ids of tests."""
+    def moved(found: "re.Match[str]") -> str:
+        path = os.path.join(start, found[0])
+        return os.path.relpath(path, here) if os.path.isfile(path) and os.path.normpath(path).startswith(here + os.sep) else found[0]
+
+    return text if start == here else re.sub(r"(?m)^[^\s:]+(?=:\d+: )", moved, text)
 
 
 def name_root(name: str, links: str) -> None:

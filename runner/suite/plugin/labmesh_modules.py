@@ -1,6 +1,6 @@
 """Imports the files of a unittest suite under the names that they have at home.
 
-There the command decides: `python -m unittest` counts from the root, `discover -s DIR` from DIR. Most suites run either way,
+There the command decides: `python -m unittest` counts from where it is typed, `discover -s DIR` from DIR. Most suites run either way,
 and a name begins at the first directory above the file that is no package. For the others their imports say what they need.
 """
 import functools
@@ -13,7 +13,7 @@ import sys
 from collections.abc import Iterator
 from types import ModuleType
 
-from labmesh_events import here
+from labmesh_events import here, start
 
 RELATIVE = re.compile(rb"^[ \t]*from[ \t]+(\.+)[\w.]*[ \t]+import\b", re.MULTILINE)
 GIVEN = [os.path.abspath(entry) for entry in sys.path]  # before any test has added to it
@@ -43,13 +43,13 @@ def is_package(path: str) -> bool:
 
 
 @functools.lru_cache(maxsize=None)
-def namespace(top: str) -> "tuple[str, ...]":
-    """The way from the root to a directory that is no package, where its tests take it for one all the same."""
-    parts = tuple(os.path.relpath(top, here).split(os.sep))
+def namespace(base: str, top: str) -> "tuple[str, ...]":
+    """The way from base to a directory that is no package, where its tests take it for one all the same."""
+    parts = tuple(os.path.relpath(top, base).split(os.sep))
     if top in GIVEN or parts[0] in sys.builtin_module_names or not all(part.isidentifier() for part in parts):
         return ()
     found = importlib.machinery.PathFinder.find_spec(parts[0])
-    if os.path.join(here, parts[0]) not in (getattr(found, "submodule_search_locations", None) or ()):
+    if os.path.join(base, parts[0]) not in (getattr(found, "submodule_search_locations", None) or ()):
         return ()  # another module has that name
     named = re.compile(rb"""^[ \t]*(from|import)[ \t]+%s\b|["']%s\.\w+\.""" % (2 * (re.escape(os.fsencode(".".join(parts))),)), re.MULTILINE)
     return parts if reach_out(top) or any(named.search(text) for _, text in sources(top)) else ()
@@ -62,11 +62,12 @@ def module_name(file: str) -> "tuple[str, str]":
     while is_package(top):
         parts.insert(0, os.path.basename(top))
         top = os.path.dirname(top)
-    above = namespace(top)
+    base = start if namespace(start, top) else here
+    above = namespace(base, top)
     parts[:0] = above
     if parts[-1] == "__init__" and len(parts) > 1:
         parts.pop()
-    return here if above and top != beside else top, ".".join(parts)
+    return base if above and top != beside else top, ".".join(parts)
 
 
 def imported(name: str, starts: "list[str]") -> ModuleType:
@@ -76,8 +77,8 @@ def imported(name: str, starts: "list[str]") -> ModuleType:
         try:
             return importlib.import_module(name)
         except ModuleNotFoundError as e:
-            more = [start for start in starts if start not in sys.path and e.name and "." not in e.name
-                    and importlib.machinery.PathFinder.find_spec(e.name, [start])]
+            more = [at for at in starts if at not in sys.path and e.name and "." not in e.name
+                    and importlib.machinery.PathFinder.find_spec(e.name, [at])]
             if not more:
                 raise
         sys.path.append(more[0])

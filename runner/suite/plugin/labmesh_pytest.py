@@ -5,13 +5,14 @@ PYTHONPATH, so nothing of it is seen by tests or by what they start.
 """
 import copy
 import os
+import re
 import sys
 from collections import Counter
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
-    from types import TracebackType
+    from types import ModuleType, TracebackType
 
     from _pytest.fixtures import FixtureDef, FixtureRequest
     from _pytest.nodes import Node
@@ -114,7 +115,7 @@ class Plugin:
 
     def pytest_collectreport(self, report):
         if report.failed:
-            self.events.write("error", id=self.name_of(report.nodeid), text=self.helpers.clip(str(report.longrepr)))
+            self.events.write("error", id=self.name_of(report.nodeid), text=self.helpers.clip(self.helpers.with_root(str(report.longrepr))))
         elif report.skipped:
             self.helpers.say_skipped(self.events, self.share, self.name_of(report.nodeid) or ".", reason(report))
 
@@ -186,7 +187,7 @@ class Plugin:
             return
         verdict, text = judge(self.reports)
         name = self.ids.get(nodeid, nodeid)
-        self.events.write("end", id=name, verdict=verdict, seconds=round(self.watch.own, 6), text=self.helpers.clip(text))
+        self.events.write("end", id=name, verdict=verdict, seconds=round(self.watch.own, 6), text=self.helpers.clip(self.helpers.with_root(text)))
         if self.plan.get("fail_fast") and verdict in ("failed", "error") and name not in self.plan.get("quarantine", ()):
             self.config.labmesh_session.shouldstop = "fail fast"
 
@@ -596,9 +597,23 @@ def keep_rewritten(pytest, helpers, plan):
     rewrite._rewrite_test = find_or_rewrite
 
 
-def configuration(plan: dict, paths: "list[str]") -> "list[str]":
+# Options whose paths come as seen from the root; cmd/labmesh/pytestargs.go writes them so.
+LOCATED = re.compile(r"(-c|--(?:ignore|ignore-glob|confcutdir|config-file|cov|cov-config)=)(.+)")
+
+
+def arguments(plan: dict, helpers: "ModuleType") -> "list[str]":
+    """The arguments of the suite, with their paths as seen from where pytest runs."""
+    def moved(arg: str) -> str:
+        found = LOCATED.fullmatch(arg)
+        if found and (os.path.exists(os.path.join(helpers.here, found[2])) or re.search(r"[*?[]", found[2])):
+            return found[1] + helpers.from_start(found[2])
+        return arg
+
+    return [moved(arg) for arg in plan.get("args", [])]
+
+
+def configuration(args: "list[str]", paths: "list[str]", here: str) -> "list[str]":
     """Names the root of the suite where pytest would find one above what was sent."""
-    args, here = plan.get("args", []), os.getcwd()
     if any(arg == "-c" or arg.startswith("--config-file") for arg in args):
         return []
     try:
@@ -643,16 +658,18 @@ def leave_reports(coverage, fail_under, file):
         coverage.cov_controller.cov_report = {}
 
 
-def free_of_place(file, place):
+def free_of_place(file, place, start):
     """Has the data of coverage name files as seen from the suite's place, which is another one in each chunk."""
     try:
         import sqlite3
 
         data = sqlite3.connect(file)
+        files = [(at, os.path.realpath(os.path.join(start, path))) for at, path in data.execute("SELECT id, path FROM file")]
+        # No report has this plugin, nor what tests wrote, ran and removed.
+        gone = [(at,) for at, path in files if os.path.dirname(path) == os.path.realpath(HERE) or not os.path.exists(path)]
+        data.executemany("DELETE FROM file WHERE id = ?", gone)
         for here in sorted({os.path.join(place, ""), os.path.join(os.path.realpath(place), "")}):
             data.execute("UPDATE file SET path = substr(path, ?) WHERE substr(path, 1, ?) = ?", (len(here) + 1, len(here), here))
-        gone = [(at,) for at, path in data.execute("SELECT id, path FROM file") if not os.path.exists(os.path.join(place, path))]
-        data.executemany("DELETE FROM file WHERE id = ?", gone)  # no report has what tests wrote, ran and removed
         data.commit()
         data.close()
     except Exception as e:
@@ -668,17 +685,18 @@ def main():
     plan = helpers.load_plan()
     events = helpers.Events(plan["events"])
     sys.path.remove(HERE)
-    sys.path[0] = os.getcwd()  # as with python3 -m pytest
+    helpers.enter()
     import pytest
 
     bound_capture()
     helpers.keep_compiled(plan)
     keep_rewritten(pytest, helpers, plan)
-    paths = ["./" + path if path.startswith(("-", "@")) else path for path in helpers.paths_of(plan, events)]  # else they are options
-    args = ["-o", "cache_dir=" + plan["cache"], "--color=no", "--continue-on-collection-errors"] + configuration(plan, paths)
+    paths, given = [helpers.from_start(path) for path in helpers.paths_of(plan, events)], arguments(plan, helpers)
+    paths = ["./" + path if path.startswith(("-", "@")) else path for path in paths]  # else they are options
+    args = ["-o", "cache_dir=" + plan["cache"], "--color=no", "--continue-on-collection-errors"] + configuration(given, paths, helpers.here)
     if plan.get("collect"):
         args += ["--collect-only", "-qq"]
-    args += paths + plan.get("args", [])  # in this order: an option such as --cov would take a path for its value
+    args += paths + given  # in this order: an option such as --cov would take a path for its value
     code, watch = 0, Stopwatch(helpers.clock)
     if paths:
         plugin = Plugin(pytest, helpers, plan, events, watch)
@@ -689,7 +707,7 @@ def main():
         for nodeid in plugin.silent:
             events.write("end", id=plugin.ids.get(nodeid, nodeid), verdict="skipped", seconds=0, text="a plugin, or a conftest.py, had it not run")
         if os.path.exists(plan["coverage"]):
-            free_of_place(plan["coverage"], helpers.here)
+            free_of_place(plan["coverage"], helpers.here, helpers.start)
     events.write("done", code=code, setups=watch.setups())
     sys.exit(code)
 

@@ -1,7 +1,7 @@
 """Runs or collects unittest tests by a plan, and says as an event what became of each.
 
 Started as a program: python3 labmesh_unittest.py plan.json. A test is named
-file::Class::method, with the file relative to where it runs.
+file::Class::method, with the file relative to the root of the suite.
 """
 import os
 import sys
@@ -13,7 +13,8 @@ from labmesh_modules import is_package, load, module_name
 from labmesh_times import Stopwatch
 
 sys.path.remove(HERE)
-sys.path[0] = os.getcwd()
+if __name__ == "__main__":  # a child that is spawned has the path of its parent
+    helpers.enter()
 
 import argparse
 import contextlib

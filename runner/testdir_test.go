@@ -1,0 +1,79 @@
+package runner_test
+
+import (
+	osexec "os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/labmesh/labmesh/runner/suite"
+)
+
+// runIn runs a chunk as `labmesh test` does when it is typed in a directory below the root.
+func runIn(t *testing.T, dir string, tree map[string]string, conf suite.Config) chunk {
+	t.Helper()
+	b := newBed(t)
+	a := b.attempt(t, tree, conf)
+	a.Task.Spec.Env = map[string]string{"MESH_TEST_DIR": dir}
+	return b.run(t, a)
+}
+
+const opensData = `
+import os, unittest, beside, above
+class Case(unittest.TestCase):
+    def test_data(self):
+        with open("data.txt") as f: self.assertEqual(f.read(), "api")
+        self.assertNotIn("MESH_TEST_DIR", os.environ)
+    def test_fails(self): assert 0
+`
+
+func TestTestsBeginWhereTheCommandWasTyped(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	tree := map[string]string{"data.txt": "root", "above.py": "", "api/data.txt": "api", "api/beside.py": "", "api/tests/test_a.py": opensData, "api/tests/test_old.py": "1/0"}
+	for f, args := range map[suite.Framework]string{suite.Pytest: "--ignore=api/tests/test_old.py --tb=long", suite.Unittest: "-p test_a.py"} {
+		c := runIn(t, "api", tree, suite.Config{Framework: f, Args: ids(args), Paths: ids("api/tests"), Share: &suite.Share{Parts: 1}})
+		if want := "api/tests/test_a.py::Case::test_data passed\napi/tests/test_a.py::Case::test_fails failed\n"; c.verdicts() != want {
+			t.Errorf("%s:\n%s%+v", f, c.verdicts(), c.outcome)
+		}
+		if text := c.cases["api/tests/test_a.py::Case::test_fails"].Message; !strings.Contains(text, "api/tests/test_a.py") {
+			t.Errorf("%s: the place is not as seen from the root:\n%s", f, text)
+		}
+	}
+}
+
+func TestTestsBeginInADirectoryThatWasNotSent(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	tree := map[string]string{"test_a.py": "import os\ndef test_a(): assert os.path.basename(os.getcwd()) == 'build'\n"}
+	if c := runIn(t, "build", tree, suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_a")}); c.result.Passed != 1 {
+		t.Errorf("%s%+v", c.verdicts(), c.outcome)
+	}
+}
+
+// TestASpawnedChildFindsTheModuleOfItsTest also in a directory that is no package. Else a pool waits for ever.
+func TestASpawnedChildFindsTheModuleOfItsTest(t *testing.T) {
+	t.Parallel()
+	c := runChunk(t, map[string]string{"tests/test_a.py": spawns}, suite.Config{Framework: suite.Unittest, CaseTimeout: 30, Cases: ids("tests/test_a.py::Case::test_pool")})
+	if c.result.Passed != 1 {
+		t.Errorf("%s%+v", c.verdicts(), c.outcome)
+	}
+}
+
+// TestCoverageOfAllHasTheProjectAlone, and not the plugin that runs its tests.
+func TestCoverageOfAllHasTheProjectAlone(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	if osexec.Command("/usr/bin/python3", "-c", "import pytest, pytest_cov").Run() != nil {
+		t.Skip("no pytest-cov: apt-get install python3-pytest-cov")
+	}
+	for config, want := range map[string]string{"": "api/test_a.py\n", "relative_files = 1": "test_a.py\n"} {
+		tree := map[string]string{"api/test_a.py": "def test_a(): pass\n", "api/.coveragerc": "[run]\nomit = /usr/*\n" + config}
+		c := runIn(t, "api", tree, suite.Config{Framework: suite.Pytest, Args: ids("--cov"), Cases: ids("api/test_a.py::test_a")})
+		program := "import coverage, sys; d = coverage.CoverageData(sys.argv[1]); d.read(); print(*d.measured_files())"
+		out, err := osexec.CommandContext(t.Context(), "/usr/bin/python3", "-c", program, filepath.Join(c.a.Keep(), "coverage.0")).CombinedOutput()
+		if err != nil || string(out) != want {
+			t.Errorf("%q: %v: %s", config, err, out)
+		}
+	}
+}
