@@ -185,6 +185,7 @@ func TestModulesAreNamedAsTheirImportsNeed(t *testing.T) {
 		{"time", "", "time/test_a.py", "import time", "test_a"},
 		{".", "__init__.py t/__init__.py", "t/test_a.py", "import t", "t.test_a"},
 		{".", "__init__.py m.py", "test_a.py", "from . import m", "work.test_a"},
+		{"t", "t/__init__.py", "t/test_a.py", "from unittest import mock; mock.patch('test_a.mock')", "test_a"},
 		{"v1.2", "v1.2/__init__.py", "v1.2/test_a.py", "", "test_a"},
 	} {
 		tree := map[string]string{c.file: c.imports + "\nimport unittest\nclass T(unittest.TestCase):\n    def test_it(self): self.assertEqual(__name__, '" + c.name + "')\n"}

@@ -3,7 +3,9 @@
 There the command decides: `python -m unittest` counts from where it is typed, `discover -s DIR` from DIR. Most suites run either way,
 and a name begins at the first directory above the file that is no package. For the others their imports say what they need.
 """
+import contextlib
 import functools
+import glob
 import importlib
 import importlib.machinery
 import importlib.util
@@ -36,10 +38,23 @@ def reach_out(top: str) -> bool:
     return any(len(dots) > depth for depth, text in sources(top) for dots in RELATIVE.findall(text))
 
 
+@functools.lru_cache(maxsize=None)
+def patch_themselves(top: str) -> bool:
+    """Whether a file of tests in a directory patches its own module by a name without a package, as in mock.patch("test_a.X")."""
+    for path in glob.glob(os.path.join(glob.escape(top), "*test*.py")):
+        own = re.escape(os.fsencode(os.path.basename(path)[:-len(".py")]))
+        with contextlib.suppress(OSError), open(path, "rb") as f:
+            if re.search(rb"""patch[\w.]*\(\s*["']%s\.""" % own, f.read()):
+                return True
+    return False
+
+
 def is_package(path: str) -> bool:
-    """Whether a directory is part of the names of its modules. The root is called otherwise here, so only where it must be."""
+    """Whether a directory is part of the names of its modules. One from which unittest counts at home is only where it must be."""
     path = os.path.normpath(os.path.join(here, path))
-    return os.path.exists(os.path.join(path, "__init__.py")) and "." not in os.path.basename(path) and (path != here or reach_out(here))
+    if not os.path.exists(os.path.join(path, "__init__.py")) or "." in os.path.basename(path):
+        return False
+    return not (path in (here, start) or patch_themselves(path)) or reach_out(path)
 
 
 @functools.lru_cache(maxsize=None)
