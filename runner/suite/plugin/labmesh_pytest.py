@@ -295,7 +295,7 @@ class Plugin:
             print("labmesh: this failure could not be printed: %r" % e, file=sys.__stderr__)
 
 
-def hooks(pytest, plugin, needs):
+def hooks(pytest, plugin, needs, cover):
     """Hooks whose options need pytest itself."""
 
     class Wrapped:
@@ -304,7 +304,7 @@ def hooks(pytest, plugin, needs):
         @pytest.hookimpl(hookwrapper=True)
         def pytest_load_initial_conftests(self, early_config: "Config") -> "Iterator[None]":
             if getattr(early_config.known_args_namespace, "cov_source", None):  # pytest-cov is about to start
-                os.environ["COVERAGE_FILE"] = plugin.plan["coverage"]
+                cover.measure_into(plugin.plan["coverage"])
             yield
 
         @pytest.hookimpl(hookwrapper=True)
@@ -326,7 +326,7 @@ def hooks(pytest, plugin, needs):
             coverage = session.config.pluginmanager.get_plugin("_cov")
             if coverage is not None and not getattr(coverage.options, "no_cov", False):
                 now = coverage.options.cov_fail_under
-                leave_reports(coverage, session.config.option.cov_fail_under if now == self.required else now or 0, plugin.plan["coverage"])
+                cover.leave_reports(coverage, session.config.option.cov_fail_under if now == self.required else now or 0, plugin.plan["coverage"])
 
         @pytest.hookimpl(hookwrapper=True)
         def pytest_runtest_protocol(self, item):
@@ -641,43 +641,9 @@ def spare_snapshots(config: "Config", events: "Events") -> None:
     events.write("warning", text="syrupy has not looked for unused snapshots: it does with --shards 1")
 
 
-def leave_reports(coverage, fail_under, file):
-    """Has pytest-cov report nothing, and says what it was to report: here it knows a part of the tests."""
-    import json
-
-    options = coverage.options
-    if fail_under is None:  # else an argument says it
-        fail_under = options.cov_fail_under or None  # where this directory asks for nothing, that of the submitter may
-    asked = {"report": dict.fromkeys(options.cov_report) if isinstance(options.cov_report, list) else options.cov_report,
-             "source": options.cov_source, "config": options.cov_config, "append": options.cov_append, "fail_under": fail_under,
-             "precision": getattr(options, "cov_precision", None), "even_if_failed": not options.no_cov_on_fail}
-    with open(file + ".json", "w", encoding="utf-8") as f:
-        json.dump(asked, f)
-    options.cov_report, options.cov_fail_under = {}, None
-    if coverage.cov_controller is not None:
-        coverage.cov_controller.cov_report = {}
-
-
-def free_of_place(file, place, start):
-    """Has the data of coverage name files as seen from the suite's place, which is another one in each chunk."""
-    try:
-        import sqlite3
-
-        data = sqlite3.connect(file)
-        files = [(at, os.path.realpath(os.path.join(start, path))) for at, path in data.execute("SELECT id, path FROM file")]
-        # No report has this plugin, nor what tests wrote, ran and removed.
-        gone = [(at,) for at, path in files if os.path.dirname(path) == os.path.realpath(HERE) or not os.path.exists(path)]
-        data.executemany("DELETE FROM file WHERE id = ?", gone)
-        for here in sorted({os.path.join(place, ""), os.path.join(os.path.realpath(place), "")}):
-            data.execute("UPDATE file SET path = substr(path, ?) WHERE substr(path, 1, ?) = ?", (len(here) + 1, len(here), here))
-        data.commit()
-        data.close()
-    except Exception as e:
-        print("labmesh: read what the tests covered: %r" % e, file=sys.stderr)
-
-
 def main():
     sys.path.insert(0, HERE)
+    import labmesh_cover as cover
     import labmesh_events as helpers
     import labmesh_needs as needs
     from labmesh_times import Stopwatch
@@ -701,13 +667,13 @@ def main():
     if paths:
         plugin = Plugin(pytest, helpers, plan, events, watch)
         sys.argv[:] = ["pytest"] + args
-        code = int(pytest.main(args, plugins=[plugin, hooks(pytest, plugin, needs)]))
+        code = int(pytest.main(args, plugins=[plugin, hooks(pytest, plugin, needs, cover)]))
         if code == NO_TESTS and plugin.share and plugin.over is None:
             code = 0  # all that is in this share skipped itself, or others run it
         for nodeid in plugin.silent:
             events.write("end", id=plugin.ids.get(nodeid, nodeid), verdict="skipped", seconds=0, text="a plugin, or a conftest.py, had it not run")
         if os.path.exists(plan["coverage"]):
-            free_of_place(plan["coverage"], helpers.here, helpers.start)
+            cover.free_of_place(plan["coverage"])
     events.write("done", code=code, setups=watch.setups())
     sys.exit(code)
 

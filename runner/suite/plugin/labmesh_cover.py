@@ -1,0 +1,65 @@
+"""Has pytest-cov measure a part of a suite, so that the parts can be merged where it was submitted."""
+import fnmatch
+import json
+import os
+import sys
+from typing import TYPE_CHECKING
+
+from labmesh_events import here, start
+
+if TYPE_CHECKING:
+    from pytest_cov.plugin import CovPlugin
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+
+
+def measure_into(file: str) -> None:
+    """Is called before pytest-cov starts. A pattern to omit, such as */.local/*, does not count where it matches the worker's own
+    directory: it would leave out the whole project. The merged report goes by it again."""
+    import coverage
+
+    os.environ["COVERAGE_FILE"] = file
+    plain = coverage.Coverage.start
+
+    def hides_root(pattern: str) -> bool:
+        return fnmatch.fnmatch(os.path.join(here, "_.py"), pattern) and not fnmatch.fnmatch("/_/_.py", pattern)
+
+    def begin(self: coverage.Coverage) -> None:
+        coverage.Coverage.start = plain  # tests may measure too
+        self.set_option("run:omit", [pattern for pattern in self.get_option("run:omit") or () if not hides_root(pattern)])
+        plain(self)
+
+    coverage.Coverage.start = begin
+
+
+def leave_reports(coverage: "CovPlugin", fail_under: "float | None", file: str) -> None:
+    """Has pytest-cov report nothing, and says what it was to report: here it knows a part of the tests."""
+    options = coverage.options
+    if fail_under is None:  # else an argument says it
+        fail_under = options.cov_fail_under or None  # where this directory asks for nothing, that of the submitter may
+    asked = {"report": dict.fromkeys(options.cov_report) if isinstance(options.cov_report, list) else options.cov_report,
+             "source": options.cov_source, "config": options.cov_config, "append": options.cov_append, "fail_under": fail_under,
+             "precision": getattr(options, "cov_precision", None), "even_if_failed": not options.no_cov_on_fail}
+    with open(file + ".json", "w", encoding="utf-8") as f:
+        json.dump(asked, f)
+    options.cov_report, options.cov_fail_under = {}, None
+    if coverage.cov_controller is not None:
+        coverage.cov_controller.cov_report = {}
+
+
+def free_of_place(file: str) -> None:
+    """Has the data of coverage name files as seen from the suite's place, which is another one in each chunk."""
+    try:
+        import sqlite3
+
+        data = sqlite3.connect(file)
+        files = [(at, os.path.realpath(os.path.join(start, path))) for at, path in data.execute("SELECT id, path FROM file")]
+        # No report has this plugin, nor what tests wrote, ran and removed.
+        gone = [(at,) for at, path in files if os.path.dirname(path) == os.path.realpath(HERE) or not os.path.exists(path)]
+        data.executemany("DELETE FROM file WHERE id = ?", gone)
+        for root in sorted({os.path.join(here, ""), os.path.join(os.path.realpath(here), "")}):
+            data.execute("UPDATE file SET path = substr(path, ?) WHERE substr(path, 1, ?) = ?", (len(root) + 1, len(root), root))
+        data.commit()
+        data.close()
+    except Exception as e:
+        print("labmesh: read what the tests covered: %r" % e, file=sys.stderr)
