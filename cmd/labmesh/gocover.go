@@ -42,16 +42,22 @@ func (f *testFlags) goArgs(a *app, p *testPlan) error {
 		}
 	}
 	here, err := os.Getwd()
-	if err != nil || cover.Of == "" {
+	if err != nil {
 		return nil
 	}
-	if of := packagesFrom(detect.Above(here, "go.mod"), here, cover.Of); of != cover.Of {
+	module := detect.Above(here, "go.mod") // where workers run go test
+	if of := packagesFrom(module, here, cover.Of); of != cover.Of {
 		p.Args = chunks.WithGo(p.Args, "coverpkg", of)
+	}
+	if file, err := filepath.Abs(chunks.GoValue(p.Args, "modfile")); err == nil && file != here && strings.HasPrefix(file, p.Root+string(filepath.Separator)) {
+		if rel, err := filepath.Rel(module, file); err == nil {
+			p.Args = chunks.WithGo(p.Args, "modfile", rel)
+		}
 	}
 	return nil
 }
 
-// packagesFrom has patterns of packages, as they were typed here, count from the module's root, where workers run go test.
+// packagesFrom has patterns of packages, as they were typed here, count from the module's root.
 func packagesFrom(module, here, patterns string) string {
 	rel, err := filepath.Rel(module, here)
 	if err != nil || module == "" || rel == "." {

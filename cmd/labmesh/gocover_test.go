@@ -24,13 +24,14 @@ func TestPatternsOfCoveredPackagesCountFromTheModule(t *testing.T) {
 }
 
 func TestArgumentsForGo(t *testing.T) {
-	t.Chdir(t.TempDir())
+	root := t.TempDir()
+	t.Chdir(root)
 	must.Do(t, os.WriteFile("go.mod", []byte("module x\n"), 0o600))
 	must.Do(t, os.Mkdir("sub", 0o700))
 	t.Chdir("sub")
 	a := newApp(strings.NewReader(""), io.Discard, io.Discard, func(string) (string, bool) { return "", false })
-	f, p := &testFlags{}, testPlan{Suite: detect.Suite{Framework: suiterun.Go, Args: strings.Fields("-failfast -coverpkg ./... -race")}}
-	if err := f.goArgs(a, &p); err != nil || !f.failFast || strings.Join(p.Args, " ") != "-failfast -coverpkg ./sub/... -race" {
+	f, p := &testFlags{}, testPlan{Suite: detect.Suite{Framework: suiterun.Go, Root: root, Args: strings.Fields("-failfast -coverpkg ./... -modfile=../other.mod -race")}}
+	if err := f.goArgs(a, &p); err != nil || !f.failFast || strings.Join(p.Args, " ") != "-failfast -coverpkg ./sub/... -modfile=other.mod -race" {
 		t.Errorf("%v, %v, %q", err, f.failFast, p.Args)
 	}
 	for args, says := range map[string]string{"-bench .": "--exclusive", "-coverprofile " + filepath.Join("none", "c.out"): "no directory none"} {

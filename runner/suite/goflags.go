@@ -213,6 +213,13 @@ func StopsGo(args []string) bool {
 	return f.on("failfast")
 }
 
+// GoValue is the value of a flag among arguments for go test; "" where it has none.
+func GoValue(args []string, flag string) string {
+	f := splitArgs(args)
+	value, _ := f.value(flag)
+	return value
+}
+
 // WithGo gives a flag among arguments for go test another value.
 func WithGo(args []string, flag, value string) []string {
 	out := slices.Clone(args)
