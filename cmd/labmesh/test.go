@@ -232,6 +232,9 @@ type testPlan struct {
 
 // plan finds out what is to be run, and how.
 func (f *testFlags) plan(words, rest []string) (p testPlan, err error) {
+	if f.bundle == "" {
+		words = detect.FollowLink(words)
+	}
 	ask := detect.Ask{Words: words, Args: rest, Framework: f.framework, Keyword: f.keyword, Bundle: f.bundle}
 	if f.command != "" {
 		if ask.Command, err = splitWords(f.command); err != nil {

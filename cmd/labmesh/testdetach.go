@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 
@@ -78,8 +79,17 @@ func takeUpSuite(ctx context.Context, a *app, f *testFlags, id string) error {
 	case t.Kind != labmesh.Suite:
 		return usagef("--follow %s: that is a %s task; `labmesh logs -f %s` follows it", id, t.Kind, id)
 	}
-	run := testRun{a: a, c: c, f: f, p: testPlan{Suite: detect.Suite{Root: here}}}
+	run := testRun{a: a, c: c, f: f, p: testPlan{Suite: detect.Suite{Root: rootAround(here, t.Config)}}}
 	return run.follow(ctx, labmesh.TaskID(id), f.onSignal == signalCancels)
+}
+
+// rootAround is the directory here that stands for the root of a suite: above, for whoever follows it where its tests began.
+func rootAround(here string, config json.RawMessage) string {
+	var job suiterun.Job
+	if json.Unmarshal(config, &job) != nil || job.Task.Env[testDir] == "" {
+		return here
+	}
+	return orElse(strings.TrimSuffix(here, string(filepath.Separator)+filepath.FromSlash(job.Task.Env[testDir])), string(filepath.Separator))
 }
 
 // follow shows what a suite says until it has ended, and then all that `labmesh test` shows of one.

@@ -82,6 +82,29 @@ func TestPythonBeginsWhereTheCommandWasTyped(t *testing.T) {
 	}
 }
 
+func TestWhoFollowsASuiteWhereItBeganHasItsRootAbove(t *testing.T) {
+	t.Parallel()
+	config := []byte(`{"task":{"env":{"MESH_TEST_DIR":"services/api"}}}`)
+	for here, want := range map[string]string{"/repo/services/api": "/repo", "/repo": "/repo", "/repo/myservices/api": "/repo/myservices/api"} {
+		if got := rootAround(here, config); got != want {
+			t.Errorf("in %s: %s, want %s", here, got, want)
+		}
+	}
+}
+
+// TestALinkIntoARepositoryIsFollowed, as by git and Python: the shell keeps it in PWD.
+func TestALinkIntoARepositoryIsFollowed(t *testing.T) {
+	root := must.Get(filepath.EvalSymlinks(tree(t, map[string]string{"repo/.git/HEAD": "", "repo/api/t/test_a.py": ""})))(t)
+	must.Do(t, os.Symlink(filepath.Join(root, "repo", "api"), filepath.Join(root, "link")))
+	for _, word := range []string{"t", filepath.Join(root, "link", "t")} {
+		t.Chdir(filepath.Join(root, "link"))
+		p := must.Get((&testFlags{}).plan([]string{word}, nil))(t)
+		if p.Root != filepath.Join(root, "repo") || !slices.Equal(p.Paths, []string{"api/t"}) || p.FromRoot(".") != "api" {
+			t.Errorf("%s: %+v", word, p.Suite)
+		}
+	}
+}
+
 // TestGoflagsChooseTestsToo, unless the command line says otherwise.
 func TestGoflagsChooseTestsToo(t *testing.T) {
 	t.Parallel()
