@@ -198,3 +198,16 @@ func TestModulesAreNamedAsTheirImportsNeed(t *testing.T) {
 		}
 	}
 }
+
+// TestAProjectMayNameItsModulesLikeThoseOfPython, where unittest does not need these.
+func TestAProjectMayNameItsModulesLikeThoseOfPython(t *testing.T) {
+	t.Parallel()
+	tree := map[string]string{"test_a.py": "import unittest\nclass T(unittest.TestCase):\n    def test_it(self):\n"}
+	for name := range strings.FieldsSeq("email base64 datetime calendar csv") {
+		tree[name+".py"] = "MINE = 1"
+		tree["test_a.py"] += "        __import__('" + name + "').MINE\n"
+	}
+	if c := runChunk(t, tree, suite.Config{Framework: suite.Unittest, Cases: ids("test_a.py::T::test_it")}); c.result.Passed != 1 {
+		t.Errorf("%s%v", c.verdicts(), c.cases)
+	}
+}

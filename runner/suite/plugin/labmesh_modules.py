@@ -4,8 +4,8 @@ There the command decides: `python -m unittest` counts from where it is typed, `
 and a name begins at the first directory above the file that is no package. For the others their imports say what they need.
 """
 import contextlib
+import fnmatch
 import functools
-import glob
 import importlib
 import importlib.machinery
 import importlib.util
@@ -41,9 +41,9 @@ def reach_out(top: str) -> bool:
 @functools.lru_cache(maxsize=None)
 def patch_themselves(top: str) -> bool:
     """Whether a file of tests in a directory patches its own module by a name without a package, as in mock.patch("test_a.X")."""
-    for path in glob.glob(os.path.join(glob.escape(top), "*test*.py")):
-        own = re.escape(os.fsencode(os.path.basename(path)[:-len(".py")]))
-        with contextlib.suppress(OSError), open(path, "rb") as f:
+    for name in fnmatch.filter(os.listdir(top), "*test*.py"):
+        own = re.escape(os.fsencode(name[:-len(".py")]))
+        with contextlib.suppress(OSError), open(os.path.join(top, name), "rb") as f:
             if re.search(rb"""patch[\w.]*\(\s*["']%s\.""" % own, f.read()):
                 return True
     return False
@@ -88,7 +88,6 @@ def module_name(file: str) -> "tuple[str, str]":
 def imported(name: str, starts: "list[str]") -> ModuleType:
     """Imports a module. Where it needs one that is in a directory which was named, that comes on the path, as by discover -s."""
     while True:
-        importlib.invalidate_caches()
         try:
             return importlib.import_module(name)
         except ModuleNotFoundError as e:
