@@ -58,6 +58,7 @@ type chunk struct {
 	warnings   []string        // each once
 	starts     starts          // of Go packages, or of files and classes
 	shared     float64         // seconds that fixtures of the session took in an interpreter
+	roots      []string        // see workPaths
 	place      string          // the path by which Go knows the work directory
 	turn       *turn           // of the program at hand
 }
@@ -82,6 +83,7 @@ func newChunk(m Machine, a worker.Attempt, conf Config) (*chunk, error) {
 		return nil, fmt.Errorf("make the chunk's directory: %w", err)
 	}
 	c := &chunk{m: m, a: a, conf: conf, label: string(conf.Framework), quarantine: map[string]bool{}, ended: map[string]bool{}, counts: map[labmesh.TestVerdict]int{}, released: map[string]bool{}, starts: starts{}, turn: &turn{}}
+	c.roots = c.workPaths()
 	for _, id := range conf.Quarantine {
 		c.quarantine[id] = true
 	}
@@ -106,6 +108,17 @@ func unique(list []string) []string {
 
 // file is the path of a file that the chunk and its programs use.
 func (c *chunk) file(name string) string { return filepath.Join(c.a.Tmp(), ownDir, name) }
+
+// filesLike are the paths of those whose names begin so.
+func (c *chunk) filesLike(prefix string) (files []string) {
+	entries, _ := os.ReadDir(c.file("")) // what cannot be read has none
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), prefix) {
+			files = append(files, c.file(e.Name()))
+		}
+	}
+	return files
+}
 
 // keep writes a file among the files to keep.
 func (c *chunk) keep(name string, write func(io.Writer) error) error {
@@ -270,15 +283,9 @@ func span(s output.Stream, from, to int64) string {
 	return fmt.Sprintf("%s:%d-%d", s, from, to)
 }
 
-// message is text as it goes with a case: without where on this machine the suite's files are,
-// which says nothing to people and makes the same failure look like another elsewhere.
+// message is text as it goes with a case.
 func (c *chunk) message(text string) string {
-	for _, dir := range []string{c.a.Work(), c.place} {
-		if dir != "" {
-			text = strings.ReplaceAll(strings.ReplaceAll(text, dir+string(filepath.Separator), ""), dir, ".")
-		}
-	}
-	return clip(text, labmesh.CaseMessageBytesMax)
+	return clip(c.fromRoot(text), labmesh.CaseMessageBytesMax)
 }
 
 func encode(v any) json.RawMessage {

@@ -245,8 +245,7 @@ func (c *commandRun) readReport() (seen map[string]bool, err error) {
 
 // caseOf says which file of the run a test case belongs to.
 func (c *commandRun) caseOf(t junit.Result) verdict {
-	here := strings.NewReplacer(c.a.Work()+"/", "", c.a.Work(), ".") // another attempt has another directory
-	t.Class, t.Name = here.Replace(t.Class), here.Replace(t.Name)
+	t.Class, t.Name = c.fromRoot(t.Class), c.fromRoot(t.Name)
 	v := verdict{file: c.fileOf(t), name: t.Name, verdict: t.Verdict, seconds: t.Seconds, message: t.Message}
 	switch {
 	case t.Class == "test" && slices.Contains(c.files, t.Name): // a file as a whole, as Node has it
@@ -268,7 +267,7 @@ func (c *commandRun) numbered(file, name string) string {
 }
 
 func (c *commandRun) fileOf(t junit.Result) string {
-	name := filepath.ToSlash(t.File)
+	name := filepath.ToSlash(c.fromRoot(t.File))
 	if filepath.IsAbs(name) {
 		if rel, err := filepath.Rel(c.a.Work(), name); err == nil {
 			name = rel

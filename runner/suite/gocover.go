@@ -5,7 +5,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"strconv"
 
 	"github.com/labmesh/labmesh/output"
@@ -28,9 +27,8 @@ func (c *goChunk) coverArgs(n int) []string {
 
 // keepCover puts what all programs of the chunk covered into one profile. That of a program that crashed is not there, as with go test.
 func (c *goChunk) keepCover() {
-	files, _ := filepath.Glob(c.file(coverOf + "*")) // the pattern is right
 	var all cover.Profile
-	for _, file := range files {
+	for _, file := range c.filesLike(coverOf) {
 		if err := c.addCover(&all, file); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			c.a.Output.Write(output.Stderr, []byte("labmesh: read what the tests covered: "+err.Error()+"\n"))
 		}

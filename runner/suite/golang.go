@@ -103,9 +103,9 @@ func (c *goChunk) goHome(pattern string) (home, rel string) {
 // goInto is Go with args, in a directory of the chunk's place, with its standard output in a file.
 func (c *goChunk) goInto(file, home string, args []string) worker.Program {
 	const script = `exec >>"$2" && cd "$1" && export PWD && shift 2 && exec go "$@"`
-	p := worker.Program{Name: "/bin/sh", Args: append([]string{"-c", script, "sh", filepath.Join(c.place, home), file}, args...), Grace: grace}
+	p := worker.Program{Name: "/bin/sh", Args: append([]string{"-c", script, "sh", filepath.Join(c.place, home), file}, args...), Grace: grace, Env: c.goWorkspace(home)}
 	if c.ownCache() {
-		p.Env = []string{"GOCACHE=" + filepath.Join(c.file(compiledName), "go")}
+		p.Env = append(p.Env, "GOCACHE="+filepath.Join(c.file(compiledName), "go"))
 	}
 	return p
 }

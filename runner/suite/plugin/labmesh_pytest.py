@@ -466,6 +466,7 @@ def settle_names(items, plugin, File):
     """Gives tests ids that are the same wherever they run, also with parameters that are paths, and tells those apart to which
     a collector of the suite's own gives the same name."""
     here, ids, names = plugin.helpers.here, {}, {}
+    spellings = {here, here.encode("unicode_escape").decode()}  # pytest escapes parameters
     seen = set()
     for at, item in enumerate(items):
         if id(item) in seen:  # each run of it has a verdict
@@ -475,8 +476,8 @@ def settle_names(items, plugin, File):
         seen.add(id(item))
     for item in items:
         name = plugin.name_of(item.nodeid, item.getparent(File))
-        if here in name:
-            name = name.replace(here + "/", "").replace(here, ".")
+        for root in spellings:
+            name = name.replace(root + "/", "").replace(root, ".")
         item._nodeid = only(item.nodeid, names)
         plugin.ids[item.nodeid] = only(name, ids)
 
@@ -613,8 +614,8 @@ def arguments(plan: dict, helpers: "ModuleType") -> "list[str]":
 
 
 def configuration(args: "list[str]", paths: "list[str]", here: str) -> "list[str]":
-    """Names the root of the suite where pytest would find one above what was sent."""
-    if any(arg == "-c" or arg.startswith("--config-file") for arg in args):
+    """Keeps pytest from taking a root, or a configuration, above what was sent: that is the worker's."""
+    if any(arg.startswith(("-c", "--config-file")) for arg in args):
         return []
     try:
         import inspect
@@ -624,8 +625,11 @@ def configuration(args: "list[str]", paths: "list[str]", here: str) -> "list[str
 
         known = inspect.signature(determine_setup).parameters
         given = {"inifile": None, "args": paths, "rootdir_cmd_arg": None, "config": None, "invocation_dir": Path.cwd(), "override_ini": None}
-        root = str(determine_setup(**{name: value for name, value in given.items() if name in known})[0])
-        return [] if os.path.commonpath([here, root]) == here else ["--rootdir=" + here]
+        root, file = determine_setup(**{name: value for name, value in given.items() if name in known})[:2]
+        if os.path.commonpath([here, str(root)]) == here:
+            return []
+        own = here if any(path.startswith("..") for path in paths) else os.getcwd()
+        return ["--rootdir=" + own] + (["-c", os.devnull, "--confcutdir=" + own] if file else [])
     except Exception:
         return ["--rootdir=" + here]
 
