@@ -19,12 +19,14 @@ func runIn(t *testing.T, dir string, tree map[string]string, conf suite.Config) 
 }
 
 const opensData = `
-import os, unittest, beside, above
+import os, sys, unittest, beside, above
 class Case(unittest.TestCase):
     def test_data(self):
         with open("data.txt") as f: self.assertEqual(f.read(), "api")
         self.assertNotIn("MESH_TEST_DIR", os.environ)
-    def test_fails(self): assert 0
+    def test_fails(self):
+        os.path.isfile = lambda path, plain=os.path.isfile: plain(path) if "labmesh_" not in sys._getframe(1).f_code.co_filename else 1 / 0
+        assert 0
 `
 
 func TestTestsBeginWhereTheCommandWasTyped(t *testing.T) {

@@ -20,6 +20,7 @@ from functools import wraps
 from types import CodeType, SimpleNamespace
 
 TEXT_MAX = 3500  # characters of one message
+PLACE = re.compile(r"^((?:\.\./)*)([^\s:/][^\s:]*\.py)(?=:\d+: )", re.MULTILINE)  # in a traceback of pytest
 
 # Tests may replace these in their modules, and this code runs while their fixtures are up.
 _own = SimpleNamespace(open=os.open, write=os.write, pread=os.pread, fstat=os.fstat, getpid=os.getpid, flock=flock,
@@ -415,12 +416,14 @@ def from_start(path: str) -> str:
 
 
 def with_root(text: str) -> str:
-    """A message of pytest with its places as seen from the root, like the ids of tests."""
-    def moved(found: "re.Match[str]") -> str:
-        path = os.path.join(start, found[0])
-        return os.path.relpath(path, here) if os.path.isfile(path) and os.path.normpath(path).startswith(here + os.sep) else found[0]
+    """A message of pytest with its places as seen from the root, like the ids of tests. Tests may have replaced what os.path has."""
+    way = start[len(here) + 1:].split("/")
 
-    return text if start == here else re.sub(r"(?m)^[^\s:]+(?=:\d+: )", moved, text)
+    def moved(found: "re.Match[str]") -> str:
+        stay = len(way) - found[1].count("/")
+        return "/".join(way[:stay] + [found[2]]) if stay >= 0 else found[0]
+
+    return text if start == here else PLACE.sub(moved, text)
 
 
 def name_root(name: str, links: str) -> None:
