@@ -12,6 +12,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -450,7 +451,7 @@ func TestASlowHeaderIsCutOff(t *testing.T) {
 	defer conn.Close()
 	_ = conn.SetReadDeadline(time.Now().Add(patient))
 	fmt.Fprint(conn, "GET /status HTTP/1.1\r\nHost:")
-	if _, err := io.ReadAll(conn); err != nil { // the server hangs up long before our own deadline
+	if _, err := io.ReadAll(conn); err != nil && !errors.Is(err, syscall.ECONNRESET) { // it hangs up long before our own deadline, perhaps before it has read
 		t.Errorf("the server waits for the rest of a header: %v", err)
 	}
 }
