@@ -46,6 +46,7 @@ type chunk struct {
 	m    Machine
 	a    worker.Attempt
 	conf Config
+	dir  workDir
 
 	label      string // of the framework, in test cases
 	quarantine map[string]bool
@@ -58,8 +59,6 @@ type chunk struct {
 	warnings   []string        // each once
 	starts     starts          // of Go packages, or of files and classes
 	shared     float64         // seconds that fixtures of the session took in an interpreter
-	roots      []string        // see workPaths
-	place      string          // the path by which Go knows the work directory
 	turn       *turn           // of the program at hand
 }
 
@@ -82,8 +81,7 @@ func newChunk(m Machine, a worker.Attempt, conf Config) (*chunk, error) {
 	if err := a.Share(ownDir); err != nil {
 		return nil, fmt.Errorf("make the chunk's directory: %w", err)
 	}
-	c := &chunk{m: m, a: a, conf: conf, label: string(conf.Framework), quarantine: map[string]bool{}, ended: map[string]bool{}, counts: map[labmesh.TestVerdict]int{}, released: map[string]bool{}, starts: starts{}, turn: &turn{}}
-	c.roots = c.workPaths()
+	c := &chunk{m: m, a: a, conf: conf, dir: newWorkDir(a), label: string(conf.Framework), quarantine: map[string]bool{}, ended: map[string]bool{}, counts: map[labmesh.TestVerdict]int{}, released: map[string]bool{}, starts: starts{}, turn: &turn{}}
 	for _, id := range conf.Quarantine {
 		c.quarantine[id] = true
 	}
@@ -109,12 +107,13 @@ func unique(list []string) []string {
 // file is the path of a file that the chunk and its programs use.
 func (c *chunk) file(name string) string { return filepath.Join(c.a.Tmp(), ownDir, name) }
 
-// filesLike are the paths of those whose names begin so.
-func (c *chunk) filesLike(prefix string) (files []string) {
-	entries, _ := os.ReadDir(c.file("")) // what cannot be read has none
+// filesLike are the paths of the files whose paths begin with prefix. It is no pattern, whatever the data dir is called.
+func filesLike(prefix string) (files []string) {
+	dir, name := filepath.Split(prefix)
+	entries, _ := os.ReadDir(dir) // what cannot be read has none
 	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), prefix) {
-			files = append(files, c.file(e.Name()))
+		if strings.HasPrefix(e.Name(), name) {
+			files = append(files, filepath.Join(dir, e.Name()))
 		}
 	}
 	return files
@@ -285,7 +284,7 @@ func span(s output.Stream, from, to int64) string {
 
 // message is text as it goes with a case.
 func (c *chunk) message(text string) string {
-	return clip(c.fromRoot(text), labmesh.CaseMessageBytesMax)
+	return clip(c.dir.fromRoot(text), labmesh.CaseMessageBytesMax)
 }
 
 func encode(v any) json.RawMessage {

@@ -245,7 +245,7 @@ func (c *commandRun) readReport() (seen map[string]bool, err error) {
 
 // caseOf says which file of the run a test case belongs to.
 func (c *commandRun) caseOf(t junit.Result) verdict {
-	t.Class, t.Name = c.fromRoot(t.Class), c.fromRoot(t.Name)
+	t.Class, t.Name = c.dir.fromRoot(t.Class), c.dir.fromRoot(t.Name)
 	v := verdict{file: c.fileOf(t), name: t.Name, verdict: t.Verdict, seconds: t.Seconds, message: t.Message}
 	switch {
 	case t.Class == "test" && slices.Contains(c.files, t.Name): // a file as a whole, as Node has it
@@ -267,7 +267,7 @@ func (c *commandRun) numbered(file, name string) string {
 }
 
 func (c *commandRun) fileOf(t junit.Result) string {
-	name := filepath.ToSlash(c.fromRoot(t.File))
+	name := filepath.ToSlash(c.dir.fromRoot(t.File))
 	if filepath.IsAbs(name) {
 		if rel, err := filepath.Rel(c.a.Work(), name); err == nil {
 			name = rel

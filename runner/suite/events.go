@@ -114,7 +114,7 @@ type ended struct {
 
 func (c *chunk) launch(ctx context.Context, p worker.Program) *launched {
 	run, stop := context.WithCancelCause(ctx)
-	p.Env = append(p.Env, c.gitCeiling()...)
+	p.Env = append(p.Env, c.dir.gitCeiling()...)
 	l := &launched{stop, make(chan ended, 1)}
 	go func() {
 		exit, err := c.m.Launch(run, c.a, p)

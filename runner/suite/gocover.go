@@ -28,7 +28,7 @@ func (c *goChunk) coverArgs(n int) []string {
 // keepCover puts what all programs of the chunk covered into one profile. That of a program that crashed is not there, as with go test.
 func (c *goChunk) keepCover() {
 	var all cover.Profile
-	for _, file := range c.filesLike(coverOf) {
+	for _, file := range filesLike(c.file(coverOf)) {
 		if err := c.addCover(&all, file); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			c.a.Output.Write(output.Stderr, []byte("labmesh: read what the tests covered: "+err.Error()+"\n"))
 		}

@@ -29,6 +29,7 @@ type goChunk struct {
 	log   goLog
 	alone map[string]bool // tests that ran with others when their program died: the next run of each is by itself
 
+	place   string    // the path by which Go knows the work directory
 	crashes []goCrash // that no single test has explained yet
 }
 
@@ -44,6 +45,7 @@ func (c *goChunk) run(ctx context.Context) (_ labmesh.Outcome, err error) {
 		}
 	}()
 	c.place = at
+	c.dir.knownAs(at)
 	if c.ownCache() {
 		c.m.Compiled().inherit(c.a, c.conf.Suite)
 		defer c.m.Compiled().leave(c.a, c.conf.Suite)
@@ -103,7 +105,7 @@ func (c *goChunk) goHome(pattern string) (home, rel string) {
 // goInto is Go with args, in a directory of the chunk's place, with its standard output in a file.
 func (c *goChunk) goInto(file, home string, args []string) worker.Program {
 	const script = `exec >>"$2" && cd "$1" && export PWD && shift 2 && exec go "$@"`
-	p := worker.Program{Name: "/bin/sh", Args: append([]string{"-c", script, "sh", filepath.Join(c.place, home), file}, args...), Grace: grace, Env: c.goWorkspace(home)}
+	p := worker.Program{Name: "/bin/sh", Args: append([]string{"-c", script, "sh", filepath.Join(c.place, home), file}, args...), Grace: grace, Env: c.dir.goWorkspace(home)}
 	if c.ownCache() {
 		p.Env = append(p.Env, "GOCACHE="+filepath.Join(c.file(compiledName), "go"))
 	}

@@ -14,7 +14,7 @@ const pyCoverOf = "coverage."
 
 // keepCoverage puts the data of coverage.py, of each interpreter that came to its end, among the files to keep.
 func (c *pyChunk) keepCoverage() {
-	for _, file := range c.filesLike(pyCoverOf) {
+	for _, file := range filesLike(c.file(pyCoverOf)) {
 		name := filepath.Base(file)
 		if strings.Count(strings.TrimSuffix(name, ".json"), ".") > 1 {
 			continue // of a process that had no time to hand it in

@@ -177,7 +177,7 @@ func quietIn(t testing.TB, dir string, conf Config) (*chunk, *[]labmesh.TestCase
 	var cases []labmesh.TestCase
 	a := worker.Attempt{Dir: dir, Output: output.New(dir), Record: func(more []labmesh.TestCase) { cases = append(cases, more...) }}
 	t.Cleanup(a.Output.Close)
-	return &chunk{a: a, conf: conf, quarantine: map[string]bool{}, ended: map[string]bool{}, counts: map[labmesh.TestVerdict]int{}, turn: &turn{}}, &cases
+	return &chunk{a: a, conf: conf, dir: newWorkDir(a), quarantine: map[string]bool{}, ended: map[string]bool{}, counts: map[labmesh.TestVerdict]int{}, turn: &turn{}}, &cases
 }
 
 // FuzzEvents has what programs wrote read as events: whatever it is, a case gets

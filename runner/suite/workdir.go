@@ -5,40 +5,45 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/labmesh/labmesh/worker"
 )
 
-// workPaths are the paths by which programs know the work directory, the longest first. A data dir may have a link in its path.
-func (c *chunk) workPaths() []string {
-	work := c.a.Work()
-	resolved, err := filepath.EvalSymlinks(work)
-	switch {
-	case err != nil || resolved == work:
-		return []string{work}
-	case len(resolved) > len(work):
-		return []string{resolved, work}
-	}
-	return []string{work, resolved}
+// workDir is where the copy of a suite is on this machine. Neither that nor what is around it is to count for its tests.
+type workDir struct {
+	path     string
+	attempts string   // the directory of all attempts
+	names    []string // the paths by which programs know it, the longest first: a data dir may have a link in its path
 }
 
-// fromRoot is text with paths as seen from the root of the suite. Where that is on this machine says nothing to people, and
-// makes the same test or failure look like another elsewhere.
-func (c *chunk) fromRoot(text string) string {
-	for _, dir := range append(slices.Clip(c.roots), c.place) {
-		if dir != "" {
-			text = strings.ReplaceAll(strings.ReplaceAll(text, dir+string(filepath.Separator), ""), dir, ".")
-		}
+func newWorkDir(a worker.Attempt) workDir {
+	w := workDir{path: a.Work(), attempts: filepath.Dir(filepath.Dir(a.Dir))}
+	w.knownAs(w.path)
+	if resolved, err := filepath.EvalSymlinks(w.path); err == nil {
+		w.knownAs(resolved)
+	}
+	return w
+}
+
+// knownAs adds a path that leads to it.
+func (w *workDir) knownAs(path string) {
+	if !slices.Contains(w.names, path) {
+		w.names = append(w.names, path)
+		slices.SortFunc(w.names, func(a, b string) int { return len(b) - len(a) })
+	}
+}
+
+// fromRoot is text with paths as seen from the root of the suite. Else the same test or failure looks like another elsewhere.
+func (w *workDir) fromRoot(text string) string {
+	for _, dir := range w.names {
+		text = strings.ReplaceAll(strings.ReplaceAll(text, dir+string(filepath.Separator), ""), dir, ".")
 	}
 	return text
 }
 
-// above reports whether a directory above the work directory has a file of this name. It is the worker's, and not the suite's.
-func (c *chunk) above(name string) bool {
-	for _, dir := range c.roots {
-		if holder(filepath.Dir(dir), name) != "" {
-			return true
-		}
-	}
-	return false
+// above reports whether a directory above it has a file of this name.
+func (w *workDir) above(name string) bool {
+	return slices.ContainsFunc(w.names, func(dir string) bool { return holder(filepath.Dir(dir), name) != "" })
 }
 
 // holder is the closest directory at or above dir that has a file of this name; "" where there is none.
@@ -54,16 +59,16 @@ func holder(dir, name string) string {
 }
 
 // gitCeiling keeps git from taking a repository around the data dir, such as a home directory, for that of the suite.
-func (c *chunk) gitCeiling() []string {
-	if !c.above(".git") {
+func (w *workDir) gitCeiling() []string {
+	if !w.above(".git") {
 		return nil
 	}
-	return []string{"GIT_CEILING_DIRECTORIES=" + filepath.Dir(filepath.Dir(c.a.Dir))} // also of the places of Go
+	return []string{"GIT_CEILING_DIRECTORIES=" + w.attempts} // also of the places of Go
 }
 
 // goWorkspace does the same for Go, which runs in home.
-func (c *chunk) goWorkspace(home string) []string {
-	if !c.above("go.work") || strings.HasPrefix(holder(filepath.Join(c.a.Work(), home), "go.work"), c.a.Work()) {
+func (w *workDir) goWorkspace(home string) []string {
+	if !w.above("go.work") || strings.HasPrefix(holder(filepath.Join(w.path, home), "go.work"), w.path) {
 		return nil
 	}
 	return []string{"GOWORK=off"}
