@@ -53,6 +53,24 @@ func TestTestsBeginInADirectoryThatWasNotSent(t *testing.T) {
 	}
 }
 
+// TestAPackageInWhichTestsBeginIsNamedAsTheirImportsNeed: unittest counts from there, unless -t names a directory above.
+func TestAPackageInWhichTestsBeginIsNamedAsTheirImportsNeed(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ dir, imports, name string }{
+		{"src/pkg", "import m", "tests.test_a"},
+		{"src/pkg", "import pkg.m", "pkg.tests.test_a"},
+		{"src/pkg/tests", "", "test_a"},
+		{"src/pkg/tests", "from pkg import m", "pkg.tests.test_a"},
+		{"src/pkg/tests", "from .. import m", "pkg.tests.test_a"},
+	} {
+		tree := map[string]string{"src/pkg/__init__.py": "", "src/pkg/m.py": "", "src/pkg/tests/__init__.py": "",
+			"src/pkg/tests/test_a.py": c.imports + "\nimport unittest\nclass T(unittest.TestCase):\n    def test_it(self): self.assertEqual(__name__, '" + c.name + "')\n"}
+		if got := runIn(t, c.dir, tree, suite.Config{Framework: suite.Unittest, Cases: ids("src/pkg/tests/test_a.py::T::test_it")}); got.result.Passed != 1 {
+			t.Errorf("%+v: %v", c, got.cases)
+		}
+	}
+}
+
 // TestASpawnedChildFindsTheModuleOfItsTest also in a directory that is no package. Else a pool waits for ever.
 func TestASpawnedChildFindsTheModuleOfItsTest(t *testing.T) {
 	t.Parallel()

@@ -39,6 +39,20 @@ def reach_out(top: str) -> bool:
 
 
 @functools.lru_cache(maxsize=None)
+def name_module(top: str, module: str) -> bool:
+    """Whether tests in a directory import a module, or name something in it as mock.patch takes that."""
+    named = re.compile(rb"""^[ \t]*(from|import)[ \t]+%s\b|["']%s\.\w+\.""" % (2 * (re.escape(os.fsencode(module)),)), re.MULTILINE)
+    return any(named.search(text) for _, text in sources(top))
+
+
+def outermost(package: str) -> str:
+    """The name of the package that holds one and is in no other."""
+    while os.path.dirname(package).startswith(here + os.sep) and os.path.exists(os.path.join(os.path.dirname(package), "__init__.py")):
+        package = os.path.dirname(package)
+    return os.path.basename(package)
+
+
+@functools.lru_cache(maxsize=None)
 def patch_themselves(top: str) -> bool:
     """Whether a file of tests in a directory patches its own module by a name without a package, as in mock.patch("test_a.X")."""
     for name in fnmatch.filter(os.listdir(top), "*test*.py"):
@@ -54,7 +68,9 @@ def is_package(path: str) -> bool:
     path = os.path.normpath(os.path.join(here, path))
     if not os.path.exists(os.path.join(path, "__init__.py")) or "." in os.path.basename(path):
         return False
-    return not (path in (here, start) or patch_themselves(path)) or reach_out(path)
+    if path == here or patch_themselves(path):
+        return reach_out(path)
+    return path != start or reach_out(path) or name_module(path, outermost(path))
 
 
 @functools.lru_cache(maxsize=None)
@@ -66,8 +82,7 @@ def namespace(base: str, top: str) -> "tuple[str, ...]":
     found = importlib.machinery.PathFinder.find_spec(parts[0])
     if os.path.join(base, parts[0]) not in (getattr(found, "submodule_search_locations", None) or ()):
         return ()  # another module has that name
-    named = re.compile(rb"""^[ \t]*(from|import)[ \t]+%s\b|["']%s\.\w+\.""" % (2 * (re.escape(os.fsencode(".".join(parts))),)), re.MULTILINE)
-    return parts if reach_out(top) or any(named.search(text) for _, text in sources(top)) else ()
+    return parts if reach_out(top) or name_module(top, ".".join(parts)) else ()
 
 
 def module_name(file: str) -> "tuple[str, str]":
