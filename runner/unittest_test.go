@@ -207,7 +207,8 @@ func TestAProjectMayNameItsModulesLikeThoseOfPython(t *testing.T) {
 		tree[name+".py"] = "MINE = 1"
 		tree["test_a.py"] += "        __import__('" + name + "').MINE\n"
 	}
-	if c := runChunk(t, tree, suite.Config{Framework: suite.Unittest, Cases: ids("test_a.py::T::test_it")}); c.result.Passed != 1 {
+	tree["test_0.py"] = "import importlib\nimportlib.invalidate_caches = lambda: __import__('email.message')\n" // as since Python 3.12
+	if c := runChunk(t, tree, suite.Config{Framework: suite.Unittest, Paths: ids("."), Cases: ids("test_a.py::T::test_it")}); c.result.Passed != 1 {
 		t.Errorf("%s%v", c.verdicts(), c.cases)
 	}
 }
