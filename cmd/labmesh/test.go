@@ -233,7 +233,7 @@ type testPlan struct {
 // plan finds out what is to be run, and how.
 func (f *testFlags) plan(words, rest []string) (p testPlan, err error) {
 	if f.bundle == "" {
-		words = detect.FollowLink(words)
+		words = followLink(words)
 	}
 	ask := detect.Ask{Words: words, Args: rest, Framework: f.framework, Keyword: f.keyword, Bundle: f.bundle}
 	if f.command != "" {

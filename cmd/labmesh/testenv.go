@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/labmesh/labmesh/cmd/labmesh/detect"
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
 
@@ -53,6 +54,24 @@ func goWritten(a *app, name string) (value string) {
 		}
 	}
 	return value
+}
+
+// followLink has this process count paths from the directory itself where the shell came to it by a link into a git work tree,
+// as git and Python do. It returns words without that link.
+func followLink(words []string) []string {
+	here, _ := os.Getwd() // without it no link is followed
+	resolved, _ := filepath.EvalSymlinks(here)
+	root := detect.Above(resolved, ".git")
+	if root == "" || strings.TrimPrefix(resolved, root) == strings.TrimPrefix(here, detect.Above(here, ".git")) || os.Setenv("PWD", resolved) != nil {
+		return words
+	}
+	words = slices.Clone(words)
+	for i, word := range words {
+		if below, is := strings.CutPrefix(word, here); is && (below == "" || below[0] == filepath.Separator) {
+			words[i] = resolved + below
+		}
+	}
+	return words
 }
 
 // asHere has the suite run as the environment here would have the framework run it, but for what --env says.

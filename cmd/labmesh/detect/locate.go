@@ -57,24 +57,6 @@ func (p *Suite) locate(bundle string, targets []target) error {
 	return nil
 }
 
-// FollowLink has this process count paths from the directory itself where the shell came to it by a link into a git work tree,
-// as git and Python do. It returns words without that link.
-func FollowLink(words []string) []string {
-	here, _ := os.Getwd() // without it no link is followed
-	resolved, _ := filepath.EvalSymlinks(here)
-	root := Above(resolved, ".git")
-	if root == "" || strings.TrimPrefix(resolved, root) == strings.TrimPrefix(here, Above(here, ".git")) || os.Setenv("PWD", resolved) != nil {
-		return words
-	}
-	words = slices.Clone(words)
-	for i, word := range words {
-		if below, is := strings.CutPrefix(word, here); is && (below == "" || below[0] == filepath.Separator) {
-			words[i] = resolved + below
-		}
-	}
-	return words
-}
-
 // workspace is the directory of the go.work that names a module, and the parts of that directory in the workspace; "" where Go uses none.
 func workspace(module string) (root string, ship []string) {
 	root = Above(module, "go.work")
