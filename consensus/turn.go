@@ -13,8 +13,9 @@ import (
 const (
 	// turn is between two followers that find out that their leader is silent.
 	turn = 40 * time.Millisecond
-	// round is how long it takes until every voter has had its turn: a leader has at most four followers that vote.
-	round = 4 * turn
+	// round is how long it takes until every voter has had its turn: a leader has at most four followers that vote. With half a turn
+	// more nobody asks again just when another stands who has had one heartbeat more.
+	round = 4*turn + turn/2
 	// hair is by how much raft's patience is changed to have it look at once.
 	hair = time.Microsecond
 )

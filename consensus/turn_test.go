@@ -71,6 +71,28 @@ func TestAnotherLeadsSoonAfterAllHaveLed(t *testing.T) {
 	})
 }
 
+// TestAnotherLeadsSoonAfterHalfABeat: the last heartbeat of a leader may reach one follower alone. The other stands first then, and
+// its second round must not meet the turn of the first.
+func TestAnotherLeadsSoonAfterHalfABeat(t *testing.T) {
+	const voters = 3
+	for i := range 40 { // who of two that stand at once is heard first is by chance
+		synctest.Test(t, func(t *testing.T) {
+			g := startGroup(t, voters, nil)
+			defer g.haltAll(t)
+			time.Sleep(3*time.Second + time.Millisecond) // between two beats
+			old := g.leader(t, "").cfg.ID
+			g.net.Hold([]labmesh.NodeID{old}, []labmesh.NodeID{name(1 + i%2)})
+			time.Sleep(Fast.beat())
+			died := time.Now()
+			g.net.Unplug(old)
+			g.leader(t, old)
+			if took := time.Since(died); took > Fast.Heartbeat+voters*turn {
+				t.Errorf("another leads after %s", took)
+			}
+		})
+	}
+}
+
 // TestFollowersHearWhatAnElectionCommitted: the new leader commits with its first entry what the one before it has left,
 // and no state machine is given that entry.
 func TestFollowersHearWhatAnElectionCommitted(t *testing.T) {
