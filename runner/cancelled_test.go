@@ -79,3 +79,41 @@ func TestACancelledChunkTearsDown(t *testing.T) {
 		})
 	}
 }
+
+// goCleansUp does so after its tests, and at Ctrl-C. Either takes longer than a program has that is to be killed.
+const goCleansUp = `package a
+import ("context"; "os"; "os/signal"; "testing"; "time")
+func say(what string) { os.WriteFile(what, nil, 0o600) }
+func TestMain(m *testing.M) {
+	m.Run()
+	time.Sleep(200 * time.Millisecond)
+	say("ready")
+	time.Sleep(1500 * time.Millisecond)
+	say("removed")
+}
+func TestFails(t *testing.T) { t.Fail() }
+func TestWaits(t *testing.T) {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	say("ready")
+	<-ctx.Done()
+	t.Fatal(ctx.Err())
+}
+`
+
+// TestACancelledGoChunkCleansUp as it does at home, at Ctrl-C and with -failfast. A test that fails for the interrupt has not failed.
+func TestACancelledGoChunkCleansUp(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	for test, want := range map[string]string{"TestWaits": "", "TestFails": ".::TestFails failed"} {
+		t.Run(test, func(t *testing.T) {
+			t.Parallel()
+			b := newBed(t)
+			a := b.attempt(t, map[string]string{"go.mod": "module example.com/a\n\ngo 1.21\n", "a_test.go": goCleansUp}, suite.Config{Framework: suite.Go, FailFast: true, Cases: ids(".::" + test)})
+			b.ctx = untilReady(t, a)
+			if ran := b.run(t, a); !has(a, "removed") || strings.TrimSpace(ran.verdicts()) != want {
+				t.Errorf("removed: %t\n%s%s", has(a, "removed"), ran.verdicts(), ran.outcome.Error)
+			}
+		})
+	}
+}

@@ -100,6 +100,12 @@ type watcher interface {
 	look(now time.Time) (kill bool)
 }
 
+// canceller is a watcher whose program is to clean up when its chunk is cancelled.
+type canceller interface {
+	// cancel has the program end, as soon as that does no harm. It has tearDownMax for that.
+	cancel(l *launched, why error)
+}
+
 // launched is a program under way.
 type launched struct {
 	stop context.CancelCauseFunc
@@ -110,6 +116,11 @@ type launched struct {
 type ended struct {
 	exit process.Exit
 	err  error
+}
+
+// interrupt asks the program to end as Ctrl-C does.
+func (l *launched) interrupt(why error) {
+	l.stop(process.InterruptError{Why: why, Within: tearDownMax})
 }
 
 func (c *chunk) launch(ctx context.Context, p worker.Program) *launched {
@@ -140,12 +151,16 @@ func (c *chunk) supervise(ctx context.Context, l *launched, path string, w watch
 	for {
 		select {
 		case <-over:
-			if over = nil; work.s == nil || !errors.Is(context.Cause(ctx), worker.ErrCancelled) {
-				l.stop(context.Cause(ctx))
+			over = nil
+			why := context.Cause(ctx)
+			gentle, is := w.(canceller)
+			if !is || !errors.Is(why, worker.ErrCancelled) {
+				l.stop(why)
 				continue
 			}
 			failed = errors.Join(failed, t.next(w.line))
-			defer work.s.cancel(l, context.Cause(ctx))()
+			gentle.cancel(l, why)
+			defer time.AfterFunc(tearDownMax, func() { l.stop(why) }).Stop()
 			work.none()
 		case e := <-l.done:
 			return e.exit, errors.Join(e.err, failed, t.next(w.line))

@@ -71,12 +71,13 @@ func (c *goChunk) run(ctx context.Context) (_ labmesh.Outcome, err error) {
 			return c.outcome(ctx), nil
 		}
 		run := c.nextGo(left, n)
-		exit, err := c.supervise(ctx, c.launch(ctx, c.goInto(run.events, run.home, run.args(n))), run.events, run)
+		exit, err := c.supervise(ctx, c.launch(context.WithoutCancel(ctx), c.goInto(run.events, run.home, run.args(n))), run.events, run) // which says how it is to end
 		c.turn.end()
 		if err != nil && !errors.Is(err, errTooMuch) {
 			return c.outcome(ctx), err
 		}
 		if ctx.Err() != nil {
+			run.stopped()
 			return c.outcome(ctx), nil
 		}
 		if c.clashed() {

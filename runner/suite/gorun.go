@@ -27,6 +27,9 @@ type goRun struct {
 	events string
 	all    []*goSession // of the packages, in their order
 	last   time.Time    // when one of them ended
+
+	interrupt   func() // once the chunk is cancelled
+	interrupted bool   // how tests end after that says nothing of them
 }
 
 // nextGo takes from the cases that are left those for one run. The first of a chunk has one package, unless that started quickly
@@ -197,6 +200,10 @@ func (r *goRun) now() *goSession {
 
 func (r *goRun) line(line []byte) {
 	e := parseGoEvent(line)
+	if r.interrupted {
+		r.c.log.write(e.Output)
+		return
+	}
 	s := r.now()
 	if i := slices.IndexFunc(r.all, func(s *goSession) bool { return s.pkg == e.Package }); i >= 0 {
 		s = r.all[i]
@@ -209,7 +216,30 @@ func (r *goRun) line(line []byte) {
 	}
 }
 
-func (r *goRun) look(now time.Time) (kill bool) { return r.now().look(now) }
+func (r *goRun) look(now time.Time) (kill bool) {
+	s := r.now()
+	if r.interrupt == nil {
+		return s.look(now)
+	}
+	if !s.clean && !r.interrupted {
+		r.interrupted = true
+		r.interrupt()
+	}
+	return false
+}
+
+// cancel has Go ended as Ctrl-C would: it then waits for the test program, which may remove what it has made. One whose tests
+// are over is left to end first, since its TestMain is at that.
+func (r *goRun) cancel(l *launched, why error) { r.interrupt = func() { l.interrupt(why) } }
+
+// stopped gives the verdicts that waited for packages which have come to their end, where the chunk is not to go on.
+func (r *goRun) stopped() {
+	for _, s := range r.all {
+		if s.clean && s.over {
+			s.release()
+		}
+	}
+}
 
 // conclude gives verdicts to the cases that the end of Go decides. What it returns is to be run by itself.
 func (r *goRun) conclude(exit process.Exit, err error) (alone []string) {

@@ -229,13 +229,11 @@ func (s *session) look(now time.Time) (kill bool) {
 }
 
 // cancel ends the interpreter as Ctrl-C would, so that fixtures remove what they have made. One that is about to end is left to it.
-// What it returns is to be called when the interpreter has ended.
-func (s *session) cancel(l *launched, why error) (over func() bool) {
+func (s *session) cancel(l *launched, why error) {
 	if ends := s.done || s.c.halted || s.ahead != nil && len(s.ahead) == 0 && (s.running == "" || s.c.conf.Framework == Pytest); !ends {
 		s.cancelled = true
-		l.stop(process.InterruptError{Why: why, Within: tearDownMax})
+		l.interrupt(why)
 	}
-	return time.AfterFunc(tearDownMax, func() { l.stop(why) }).Stop
 }
 
 // overdue reports whether the test at hand is to be ended. It gives the
