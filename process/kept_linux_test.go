@@ -127,6 +127,25 @@ func lines(n int) string {
 	return b.String()
 }
 
+// TestAProgramHasNoFileThatItsAgentInherited: it may be another user's, or in a sandbox.
+func TestAProgramHasNoFileThatItsAgentInherited(t *testing.T) {
+	t.Parallel()
+	dir := keptDir(t, "ls -l /proc/self/fd/ /proc/$PPID/fd/ >open; mv open listed")
+	key, err := os.Create(filepath.Join(dir, "key-of-the-owner"))
+	must.Do(t, err)
+	defer key.Close()
+	agent := osexec.Command(os.Args[0])
+	agent.Env, agent.ExtraFiles = append(os.Environ(), keptVar+"="+dir), []*os.File{key, key, key, key}
+	must.Do(t, agent.Start())
+	defer kill(agent)
+	for deadline := time.Now().Add(time.Minute); !exists(filepath.Join(dir, "listed")) && time.Now().Before(deadline); {
+		time.Sleep(5 * time.Millisecond)
+	}
+	if open, err := os.ReadFile(filepath.Join(dir, "listed")); err != nil || strings.Contains(string(open), "key-of-the-owner") {
+		t.Errorf("%v\n%s", err, open)
+	}
+}
+
 func TestAnAgentKilledAtAnyMomentLosesNothing(t *testing.T) {
 	t.Parallel()
 	const n = 400

@@ -95,6 +95,7 @@ func run(dir string, window time.Duration) error {
 	for _, fd := range []int{listenFD, lockFD} {
 		unix.CloseOnExec(fd)
 	}
+	closeInherited()
 	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
 		fmt.Fprintln(os.Stderr, "not the reaper of orphans, which are found by cgroup and token only:", err)
 	}

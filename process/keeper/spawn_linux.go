@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -17,6 +18,18 @@ import (
 // stderr that it writes, the ends that the agent reads, then its cgroup and its stdin if
 // the message says that they are there.
 const spawnFiles = 4
+
+// closeInherited closes the files that every program would get: those that were open where the node was started, as a lock or a
+// key may be. What Go opens is closed on exec.
+func closeInherited() {
+	open, _ := os.ReadDir("/proc/self/fd") // without /proc no program is found again either
+	for _, file := range open {
+		fd, _ := strconv.Atoi(file.Name())
+		if flags, err := unix.FcntlInt(uintptr(fd), unix.F_GETFD, 0); fd > lockFD && err == nil && flags&unix.FD_CLOEXEC == 0 {
+			_ = unix.Close(fd) // it is gone whatever that says
+		}
+	}
+}
 
 // starter is a thread that starts programs: they die with it.
 type starter struct {
