@@ -184,6 +184,11 @@ func TestL(t *testing.T)    { t.Error("never") }
 	if c.result.Errors != 1 || !strings.Contains(c.collected[0].Error, "no such test") {
 		t.Errorf("%+v", c.collected)
 	}
+	tree["Nest/n_test.go"] = tree["nest/n_test.go"]
+	c = b.run(t, b.attempt(t, tree, suite.Config{Framework: suite.Go, Collect: true, Paths: []string{"./Nest", "./nest"}}))
+	if c.result.Errors != 1 || !strings.Contains(c.collected[1].Error, "import collision") {
+		t.Errorf("two packages that differ in case: %+v", c.collected)
+	}
 }
 
 // TestGoFindsEachChunkAtTheSamePlace: what it has compiled is kept by directory, and each

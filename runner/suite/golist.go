@@ -28,6 +28,9 @@ import (
 // listMax is how long Go may take to say which packages there are.
 const listMax = 10 * time.Minute
 
+// collision begins what Go says of a package that is called like another but for case. Asked for that one alone, it finds nothing wrong.
+const collision = "case-insensitive import collision"
+
 // goAsked is what a collection is to list in one module.
 type goAsked struct {
 	home     string
@@ -115,6 +118,10 @@ func (c *goChunk) listGo(ctx context.Context, n int, m *goAsked) (list []collect
 	}
 	for _, p := range packages {
 		names, err := GoTests(filepath.Join(c.a.Work(), filepath.FromSlash(p.at)), slices.Concat(p.TestGoFiles, p.XTestGoFiles))
+		if p.Error != nil && strings.HasPrefix(p.Error.Err, collision) {
+			list = append(list, collected{ID: p.at, File: clipName(p.at), Error: c.message(p.Error.Err)})
+			continue
+		}
 		if err != nil || p.Error != nil {
 			rest = append(rest, p) // Go says best what is wrong
 			continue
