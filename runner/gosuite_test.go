@@ -141,6 +141,12 @@ func TestOwn(t *testing.T) { if !*own { t.Error("without its flag") } }
 		"leaves/l_test.go": head("leaves", "\"os\"\n") + `func TestMain(m *testing.M) { os.Exit(0) }
 func TestL(t *testing.T)    { t.Error("never") }
 `,
+		"mute/m_test.go": head("mute", "\"os\"\n") + `func TestMain(m *testing.M) { os.Args = os.Args[:1]; m.Run() }
+func TestM(t *testing.T)    {}
+`,
+		"loud/l_test.go": head("loud", "\"os\"\n") + `func TestMain(m *testing.M) { os.Args = os.Args[:1]; m.Run() }
+func TestL(t *testing.T)    { t.Error("the reason") }
+`,
 		"nest/n_test.go":       head("nest", "") + "func TestN(t *testing.T) { t.Run(\"a b\", func(t *testing.T) { t.Run(\"in\", func(t *testing.T) { t.Error(\"within\") }) }) }\n",
 		"below/go.mod":         "module example.com/below\n\ngo 1.21\n",
 		"below/deep/d_test.go": head("deep", "") + "func TestD(t *testing.T) { t.Run(\"one\", func(t *testing.T) {}); t.Run(\"two\", func(t *testing.T) { t.Error(\"two\") }) }\n",
@@ -152,6 +158,8 @@ func TestL(t *testing.T)    { t.Error("never") }
 		"a line without an end before the list": {suite.Config{Paths: []string{"./says"}}, "./says::TestSecond passed\n./says::TestFirst failed it is seen\n"}, // TestMain has the last word on a failure
 		"a failure after the last test":         {suite.Config{Paths: []string{"./leaks"}}, "./leaks::TestL passed\n./leaks:: error something leaked\n"},
 		"TestMain runs none":                    {suite.Config{Paths: []string{"./leaves"}}, "./leaves::TestL skipped its TestMain leaves them out\n"},
+		"TestMain drops the flags":              {suite.Config{Paths: []string{"./mute"}}, "./mute::TestM passed\n"},
+		"and a test fails":                      {suite.Config{Paths: []string{"./loud"}}, "./loud::TestL error the reason\n"},
 		"run three times":                       {suite.Config{Paths: []string{"./again::TestB"}, Args: []string{"-count=3"}}, "./again::TestB/sub passed\n./again::TestB failed the second time\n"},
 		"a flag of its own":                     {suite.Config{Paths: []string{"./again::TestOwn"}, Args: []string{"-own"}}, "./again::TestOwn passed\n"},
 		"a module below the root":               {suite.Config{Paths: []string{"./below/..."}}, "./below/deep::TestD/one passed\n./below/deep::TestD/two failed\n./below/deep::TestD failed\n"},
@@ -188,6 +196,19 @@ func TestL(t *testing.T)    { t.Error("never") }
 	c = b.run(t, b.attempt(t, tree, suite.Config{Framework: suite.Go, Collect: true, Paths: []string{"./Nest", "./nest"}}))
 	if c.result.Errors != 1 || !strings.Contains(c.collected[1].Error, "import collision") {
 		t.Errorf("two packages that differ in case: %+v", c.collected)
+	}
+}
+
+// TestAGoModuleThatIsCalledLikeAPattern: go test fails for that. It is not to be asked for all that the pattern means, which for all or cmd takes hours.
+func TestAGoModuleThatIsCalledLikeAPattern(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	b := newBed(t)
+	tree := map[string]string{"go.mod": "module work\n\ngo 1.21\n", "a.go": "package a\n",
+		"b/b_test.go": "package b\n\nimport (\"os\"; \"testing\")\n\nfunc TestB(t *testing.T) { os.WriteFile(\"../ran\", nil, 0o600) }\n"}
+	a := b.attempt(t, tree, suite.Config{Framework: suite.Go, Collect: true, Paths: []string{"./..."}})
+	if c := b.run(t, a); c.result.Errors != 1 || has(a, "ran") {
+		t.Errorf("another package ran: %t, %+v", has(a, "ran"), c.collected)
 	}
 }
 

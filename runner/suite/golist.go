@@ -28,9 +28,6 @@ import (
 // listMax is how long Go may take to say which packages there are.
 const listMax = 10 * time.Minute
 
-// collision begins what Go says of a package that is called like another but for case. Asked for that one alone, it finds nothing wrong.
-const collision = "case-insensitive import collision"
-
 // goAsked is what a collection is to list in one module.
 type goAsked struct {
 	home     string
@@ -47,6 +44,12 @@ type goPackage struct {
 	Error                     *struct{ Err string }
 
 	at string // the directory, as ids name it
+}
+
+// misnamed reports whether Go refuses the package for its name, and would not if it were asked for by that: it is called like
+// another but for case, or like a pattern such as all.
+func (p goPackage) misnamed() bool {
+	return p.Error != nil && (strings.HasPrefix(p.Error.Err, "case-insensitive import collision") || p.Dir == "" && !strings.ContainsAny(p.ImportPath, "./"))
 }
 
 // collectGo lists the tests of the packages of the paths.
@@ -118,7 +121,7 @@ func (c *goChunk) listGo(ctx context.Context, n int, m *goAsked) (list []collect
 	}
 	for _, p := range packages {
 		names, err := GoTests(filepath.Join(c.a.Work(), filepath.FromSlash(p.at)), slices.Concat(p.TestGoFiles, p.XTestGoFiles))
-		if p.Error != nil && strings.HasPrefix(p.Error.Err, collision) {
+		if p.misnamed() {
 			list = append(list, collected{ID: p.at, File: clipName(p.at), Error: c.message(p.Error.Err)})
 			continue
 		}

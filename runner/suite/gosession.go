@@ -109,6 +109,8 @@ func (s *goSession) event(e goEvent) {
 		s.ofTest(s.tests[top], top, e)
 	case e.Action == "fail" && e.Test == top:
 		s.repeats.failedAfter(top, verdict{file: s.dirOf, verdict: labmesh.TestFailed})
+	case len(s.order) == 0:
+		s.said.text.add(e.Output)
 	}
 }
 
@@ -119,6 +121,7 @@ func (s *goSession) ofPackage(e goEvent) {
 		s.built, s.idle = true, goIdle{}
 	case "output":
 		s.said.text.add(e.Output)
+		s.said.none = s.said.none || strings.Contains(e.Output, "no tests to run")
 		s.clean = s.clean || e.Output == "PASS\n" || e.Output == "FAIL\n"
 	case "fail":
 		s.over = true
@@ -305,6 +308,10 @@ func (s *goSession) rest(why string, exit process.Exit) {
 		return // the program died, or stopped at a failure that does not count: they are still to run
 	case s.clean && s.chooses:
 		v.verdict, v.message = labmesh.TestSkipped, "its package chooses its tests itself, and leaves it out"
+	case s.clean && len(s.order) == 0 && !s.said.none:
+		if v.message = "its package says nothing of single tests, as when TestMain drops the flags in os.Args\n" + why; s.passed {
+			v.verdict = labmesh.TestPassed
+		}
 	case s.clean:
 		v.message = "there is no such test now, or the arguments leave it out"
 	case s.passed:
