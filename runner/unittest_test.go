@@ -199,6 +199,15 @@ func TestModulesAreNamedAsTheirImportsNeed(t *testing.T) {
 	}
 }
 
+// TestAPackageHidesTheFileOfItsName: unittest cannot import that file.
+func TestAPackageHidesTheFileOfItsName(t *testing.T) {
+	t.Parallel()
+	c := runChunk(t, map[string]string{"test_a.py": "", "test_a/__init__.py": ""}, suite.Config{Framework: suite.Unittest, Collect: true})
+	if c.result.Errors != 1 || !strings.Contains(c.collected[0].Error, "test_a.py is hidden") {
+		t.Errorf("%+v", c.collected)
+	}
+}
+
 // TestAProjectMayNameItsModulesLikeThoseOfPython, where unittest does not need these.
 func TestAProjectMayNameItsModulesLikeThoseOfPython(t *testing.T) {
 	t.Parallel()

@@ -120,8 +120,11 @@ def load(file: str, starts: "list[str]") -> ModuleType:
         sys.path.insert(0, top)
     path = os.path.join(here, file)
     known = sys.modules.get(name) or imported(name, starts)
-    if os.path.realpath(getattr(known, "__file__", None) or "") == os.path.realpath(path):
+    found = os.path.realpath(getattr(known, "__file__", None) or "")
+    if found == os.path.realpath(path):
         return known
+    if found == os.path.realpath(os.path.join(os.path.splitext(path)[0], "__init__.py")):
+        raise ImportError("%s is hidden by the package of the same name beside it: rename one of them" % file)
     name = "labmesh_%s_%d" % (name.replace(".", "_"), len(sys.modules))  # another file has that name
     spec = importlib.util.spec_from_file_location(name, path)
     module = importlib.util.module_from_spec(spec)
