@@ -1,55 +1,42 @@
 package runner_test
 
 import (
-	"encoding/json"
-	"os"
-	"path/filepath"
-	"strings"
 	"testing"
 
-	"github.com/labmesh/labmesh"
-	"github.com/labmesh/labmesh/internal/must"
-	"github.com/labmesh/labmesh/output"
-	"github.com/labmesh/labmesh/process"
-	"github.com/labmesh/labmesh/runner"
-	"github.com/labmesh/labmesh/worker"
+	"github.com/labmesh/labmesh/runner/suite"
 )
 
-// TestProgramsFindWhatWasInstalledForThem before what the machine and the task's own PATH have.
-func TestProgramsFindWhatWasInstalledForThem(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	host := must.Get(process.Open(t.Context(), process.Config{Dir: filepath.Join(dir, "running"), NoCgroups: true}))(t)
-	defer host.Close()
-	runners := must.Get(runner.New(host, os.Environ()))(t)
-	bin := filepath.Join(dir, "bin")
-	must.Do(t, os.Mkdir(bin, 0o700))
-	must.Do(t, os.WriteFile(filepath.Join(bin, "python3"), []byte("#!/bin/sh\necho \"$VIRTUAL_ENV $1 ${PATH%%:*}\"\n"), 0o700))
-	in := &worker.Installed{Name: "x", Bin: bin, Python: filepath.Join(bin, "python3"), Env: map[string]string{"VIRTUAL_ENV": "/its/own"}}
-	for _, c := range []struct {
-		kind   labmesh.Kind
-		config string
-	}{{labmesh.Custom, `{"name":"python3","args":["x.py"]}`}, {labmesh.Test, `{"test_file":"x.py"}`}} {
-		a := worker.Attempt{Dir: filepath.Join(dir, string(c.kind)), Installed: in, Task: labmesh.Task{ID: "t", Spec: &labmesh.Spec{
-			Kind: c.kind, Config: json.RawMessage(c.config), Bundle: strings.Repeat("0", 64), Env: map[string]string{"PATH": "/usr/bin:/bin"}}}}
-		must.Do(t, os.MkdirAll(a.Work(), 0o700))
-		must.Do(t, os.Mkdir(a.Tmp(), 0o700))
-		must.Do(t, os.WriteFile(filepath.Join(a.Work(), "x.py"), nil, 0o600))
-		a.Output = output.New(a.Dir)
-		o := runners[c.kind].Run(t.Context(), a)
-		a.Output.Close()
-		if got, want := a.Output.Excerpt(output.Stdout).Text, "/its/own x.py "+bin+"\n"; !o.OK || got != want {
-			t.Errorf("%s: %+v printed %q, want %q", c.kind, o, got, want)
-		}
-	}
-}
+const usesItsInstallation = `
+import os, subprocess, sys, unittest, lab.tools
+from importlib.metadata import version
+class Case(unittest.TestCase):
+    def test_version(self):
+        self.assertEqual((version("my.tool"), version("there")), ("1.2+g3", "1"))
+        self.assertNotIn("MESH_TEST_INSTALLED", os.environ)
+    def test_script(self):
+        ran = subprocess.run(["my-tool", "a b"], stdout=subprocess.PIPE, cwd="/")
+        self.assertEqual((ran.returncode, ran.stdout), (3, b"1.2+g3 a b\n"))
+    def test_plugin(self):
+        self.assertEqual("my_plugin" in sys.modules, "pytest" in sys.modules)
+`
 
-func TestWhatInstallsSeesWherePackagesComeFrom(t *testing.T) {
+// TestAProjectIsInstalledAsAtHome, on a worker that has another version of it, or none.
+func TestAProjectIsInstalledAsAtHome(t *testing.T) {
 	t.Parallel()
-	got := strings.Join(runner.Powers{}.Installing([]string{"PATH=/bin", "PIP_EXTRA_INDEX_URL=x", "UV_INDEX_URL=y", "HTTPS_PROXY=z", "VIRTUAL_ENV=/v", "CONDA_PREFIX=/c", "AWS_SECRET=s"}), "\n")
-	for name, seen := range map[string]bool{"PIP_EXTRA_INDEX_URL=x": true, "UV_INDEX_URL=y": true, "HTTPS_PROXY=z": true, "VIRTUAL_ENV": false, "CONDA_PREFIX": false, "AWS_SECRET": false} {
-		if strings.Contains(got, name) != seen {
-			t.Errorf("%s: seen %v", name, !seen)
+	needPytest(t)
+	tree := map[string]string{"test_a.py": usesItsInstallation, "src/my_plugin.py": "", "lib/__init__.py": "",
+		"src/my_tool.py":                     "import sys, importlib.metadata as m\nclass Cli:\n    def main(): print(m.version('my_tool'), sys.argv[1]); return 3\n",
+		"src/my_tool-0.9.dist-info/METADATA": "Name: my.tool\nVersion: 0.9\n",
+		"src/there-1.dist-info/METADATA":     "Name: there\nVersion: 1\n",
+	}
+	const installed = `{"packages": {"lab.tools": "lib"}, "distributions": [{"name": "there", "version": "1", "metadata": "", "entry_points": ""}, {"name": "my.tool", "version": "1.2+g3", "metadata": "Name: my.tool\nVersion: 1.2+g3\n",
+		"entry_points": "[console_scripts]\nmore = a:b [extra]\nmy-tool = my_tool:Cli.main\n\n[pytest11]\nmine = my_plugin\n"}]}`
+	b := newBed(t)
+	for _, f := range []suite.Framework{suite.Pytest, suite.Unittest} {
+		a := b.attempt(t, tree, suite.Config{Framework: f, Paths: ids("."), Share: &suite.Share{Parts: 1}})
+		a.Task.Spec.Env = map[string]string{"PYTHONPATH": "src", "PYTHONDONTWRITEBYTECODE": "1", "MESH_TEST_INSTALLED": installed}
+		if c := b.run(t, a); c.result.Passed != 3 {
+			t.Errorf("%s:\n%s%+v", f, c.verdicts(), c.cases)
 		}
 	}
 }

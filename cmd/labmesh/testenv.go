@@ -1,12 +1,15 @@
 package main
 
 import (
+	"encoding/json"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/cmd/labmesh/detect"
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
@@ -16,6 +19,12 @@ const addedOptions = "PYTEST_ADDOPTS"
 
 // testDir says where tests of Python begin, from the root of what is sent. It is no field of a chunk: older workers would refuse that.
 const testDir = "MESH_TEST_DIR"
+
+// testInstalled has what is installed of the project, as JSON of at most installedBytesMax: each task of the suite carries it.
+const (
+	testInstalled     = "MESH_TEST_INSTALLED"
+	installedBytesMax = 32 << 10
+)
 
 // pythonShaping are the variables that turn the checks of Python on or off, and the one that names the settings of Django.
 var pythonShaping = []string{"PYTHONWARNINGS", "PYTHONDEVMODE", "PYTHONOPTIMIZE", "PYTHONWARNDEFAULTENCODING", "PYTHONASYNCIODEBUG", "PYTHONUTF8", "PYTHONHASHSEED", "PYTHONINTMAXSTRDIGITS", "DJANGO_SETTINGS_MODULE"}
@@ -72,6 +81,21 @@ func followLink(words []string) []string {
 		}
 	}
 	return words
+}
+
+// installThere has the tasks of a suite find the project installed as it is here, unless --env says otherwise.
+func installThere(a *app, task *labmesh.Spec, here detect.Installed) {
+	if len(here.Distributions)+len(here.Packages) == 0 {
+		return
+	}
+	text, err := json.Marshal(here)
+	if err != nil || len(text) > installedBytesMax {
+		a.note("labmesh: the metadata of what is installed here are too large to go along: workers have the sources of the project, without its version, entry points and scripts")
+		return
+	}
+	env := map[string]string{testInstalled: string(text)}
+	maps.Copy(env, task.Env)
+	task.Env = env
 }
 
 // asHere has the suite run as the environment here would have the framework run it, but for what --env says.

@@ -11,6 +11,7 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"github.com/labmesh/labmesh/client"
+	"github.com/labmesh/labmesh/cmd/labmesh/detect"
 	"github.com/labmesh/labmesh/suite"
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
@@ -30,11 +31,11 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	if p.part = cfg.Shards.Part > 0; cfg.Shards == (suite.Shards{}) {
 		r.listed = cfg.Quarantine
 	}
-	var found, built []string
+	var project detect.Project
 	var commit map[string]string
 	var asking sync.WaitGroup
 	if _, told := cfg.Task.Env["PYTHONPATH"]; !told {
-		asking.Go(func() { found, built = p.Sources(ctx) }) // it starts an interpreter
+		asking.Go(func() { project = p.Project(ctx) }) // it starts an interpreter
 	}
 	asking.Go(func() { commit = withRepository(gitLabels(p.Root), p.Root) })
 	id, stats, err := f.ship.send(ctx, a, c, p.Root, client.BundleOptions{Paths: p.Ship, Rules: p.Asked})
@@ -42,8 +43,9 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	if err != nil {
 		return fmt.Errorf("take %s to the mesh: %w", p.Root, err)
 	}
-	a.note("labmesh: suite %s: %s, %s of %s, %s sent%s", cfg.ID, cfg.Framework, english.Plural(stats.Files, "file", "files"), p.Root, bytesText(stats.SentBytes), findThere(&cfg.Task, found))
-	for _, name := range built {
+	a.note("labmesh: suite %s: %s, %s of %s, %s sent%s", cfg.ID, cfg.Framework, english.Plural(stats.Files, "file", "files"), p.Root, bytesText(stats.SentBytes), findThere(&cfg.Task, project.Sources))
+	installThere(a, &cfg.Task, project.Installed)
+	for _, name := range project.Built {
 		a.note("labmesh: %s is installed here with compiled modules, so each worker tests what it has installed; --env PYTHONPATH=DIR takes the sources", printable(name))
 	}
 	r.noteDifferences()

@@ -37,24 +37,35 @@ var sourceSigns = []*regexp.Regexp{
 var packaged = regexp.MustCompile(`(?m)^\[(project|build-system|tool\.poetry|tool\.flit\.metadata|metadata|options)\]|setup\(`)
 
 // editable prints what an interpreter finds packages in: entries of its path, and those that finders of editable installs know.
+// Of these it also prints each package, as name=directory.
 const editable = `import os, sys
 print(*sys.path, sep="\n")
 for f in sys.meta_path:
     known = getattr(sys.modules.get(getattr(f, "__module__", "")), "MAPPING", None)
     if isinstance(known, dict):
         print(*(os.path.dirname(at) for name, at in known.items() if os.path.basename(at) == name), sep="\n")
+        print(*("%s=%s" % package for package in known.items()), sep="\n")
 `
 
 // ofPython matches the directories of an interpreter or a virtual environment, which may lie in a project.
 var ofPython = regexp.MustCompile(`(^|/)lib(64)?/(python|pypy)\d`)
 
-// Sources are directories and archives in the root of a suite, as seen from there, in which Python finds packages here, or would once the
-// project were installed. Workers have it installed nowhere. Built are packages of such directories that do not count: here they are
-// installed with compiled modules, which their sources lack.
-func (p *Suite) Sources(ctx context.Context) (dirs, built []string) {
+// Project is how Python finds the project of a suite here. Workers have it installed nowhere.
+type Project struct {
+	// Sources are directories and archives in the root, as seen from there, in which it finds packages, or would once the project were installed.
+	Sources []string
+	// Built are packages of such directories that do not count: here they are installed with compiled modules, which their sources lack.
+	Built []string
+	// Installed is empty where anything is Built: then that of the workers counts.
+	Installed Installed
+}
+
+// Project asks the interpreter here, and reads the files of the project.
+func (p *Suite) Project(ctx context.Context) Project {
 	if p.Framework != suiterun.Pytest && p.Framework != suiterun.Unittest {
-		return nil, nil
+		return Project{}
 	}
+	var dirs, built []string
 	add := func(dir string) {
 		if rel, err := filepath.Rel(p.Root, dir); err == nil && filepath.IsLocal(rel) && !strings.ContainsRune(rel, filepath.ListSeparator) && holds(dir, "") {
 			if rel = filepath.ToSlash(rel); !ofPython.MatchString(rel) && !slices.Contains(dirs, rel) {
@@ -62,10 +73,11 @@ func (p *Suite) Sources(ctx context.Context) (dirs, built []string) {
 			}
 		}
 	}
-	seen := pythonFinds(ctx)
+	seen, packages := pythonFinds(ctx)
 	for _, dir := range seen {
 		add(dir)
 	}
+	added := Installed{installedFrom(p.Root, seen), renamedIn(p.Root, packages)}
 	installed := slices.DeleteFunc(slices.Clone(seen), func(dir string) bool {
 		return filepath.Base(dir) != "site-packages" && filepath.Base(dir) != "dist-packages"
 	})
@@ -83,7 +95,10 @@ func (p *Suite) Sources(ctx context.Context) (dirs, built []string) {
 			}
 		}
 	}
-	return dirs, built
+	if len(built) > 0 {
+		added = Installed{}
+	}
+	return Project{dirs, built, added}
 }
 
 // builtElsewhere is a package of dir that has compiled modules where it is installed, and none in dir; "" where there is none.
@@ -112,20 +127,23 @@ func hasCompiled(dir string) (found bool) {
 	return found
 }
 
-// pythonFinds are the directories in which the interpreter here finds packages.
-func pythonFinds(ctx context.Context) (dirs []string) {
+// pythonFinds are the directories in which the interpreter here finds packages, and those of packages that it knows by name.
+func pythonFinds(ctx context.Context) (dirs []string, packages map[string]string) {
 	ctx, cancel := context.WithTimeout(ctx, pythonPatience)
 	defer cancel()
 	out, err := osexec.CommandContext(ctx, "python3", "-c", editable).Output()
 	if err != nil {
-		return nil // there is none here, or it does not start: the project's own files say what they say
+		return nil, nil // there is none here, or it does not start: the project's own files say what they say
 	}
+	packages = map[string]string{}
 	for dir := range strings.Lines(string(out)) {
 		if dir = strings.TrimSpace(dir); filepath.IsAbs(dir) {
 			dirs = append(dirs, dir)
+		} else if name, at, is := strings.Cut(dir, "="); is {
+			packages[name] = at
 		}
 	}
-	return dirs
+	return dirs, packages
 }
 
 // sourcesOf are the directories that hold the packages of the project around a path below root, as its files say.

@@ -187,8 +187,8 @@ func TestSourcesDoNotHideWhatWasBuiltOfThem(t *testing.T) {
 			files[f] = ""
 		}
 		p := Suite{Root: tree(t, files), Framework: "pytest", Paths: []string{"."}}
-		if dirs, built := p.Sources(t.Context()); strings.Join(dirs, " ") != c.dirs || strings.Join(built, " ") != c.built {
-			t.Errorf("%s: sources %q, built %q", name, dirs, built)
+		if got := p.Project(t.Context()); strings.Join(got.Sources, " ") != c.dirs || strings.Join(got.Built, " ") != c.built {
+			t.Errorf("%s: %+v", name, got)
 		}
 	}
 }
@@ -205,7 +205,7 @@ func TestSourcesAreAllThatPythonFindsInTheProject(t *testing.T) {
 	}
 	t.Setenv("PYTHONPATH", strings.Join(path, string(filepath.ListSeparator)))
 	p := Suite{Root: root, Framework: "pytest", Paths: []string{"."}}
-	if dirs, _ := p.Sources(t.Context()); strings.Join(dirs, " ") != want {
+	if dirs := p.Project(t.Context()).Sources; strings.Join(dirs, " ") != want {
 		t.Errorf("%q, want %s", dirs, want)
 	}
 }

@@ -650,12 +650,14 @@ def main():
     import labmesh_cover as cover
     import labmesh_events as helpers
     import labmesh_needs as needs
+    from labmesh_installed import install
     from labmesh_times import Stopwatch
 
     plan = helpers.load_plan()
     events = helpers.Events(plan["events"])
     sys.path.remove(HERE)
     helpers.enter()
+    install(plan)
     import pytest
 
     bound_capture()

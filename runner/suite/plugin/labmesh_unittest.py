@@ -9,6 +9,7 @@ import sys
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 import labmesh_events as helpers
+from labmesh_installed import install
 from labmesh_modules import is_package, load, module_name
 from labmesh_times import Stopwatch
 
@@ -438,6 +439,7 @@ def named(path, file, name):
 
 def main():
     plan = helpers.load_plan()
+    install(plan)
     helpers.keep_compiled(plan)
     events = helpers.Events(plan["events"])
     opts = options(plan.get("args") or [])

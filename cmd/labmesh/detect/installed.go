@@ -1,0 +1,123 @@
+package detect
+
+import (
+	"encoding/json"
+	"io"
+	"maps"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// distributionBytesMax bounds what is read of each file of a distribution.
+const distributionBytesMax = 64 << 10
+
+// Installed is what an installation adds to the sources of a project.
+type Installed struct {
+	Distributions []Distribution `json:"distributions,omitempty"`
+	// Packages are directories of the root, by the names that they are imported by and do not have themselves.
+	Packages map[string]string `json:"packages,omitempty"`
+}
+
+// Distribution is what importlib.metadata tells of a project.
+type Distribution struct {
+	Name        string `json:"name"`
+	Version     string `json:"version"`
+	Metadata    string `json:"metadata"`
+	EntryPoints string `json:"entry_points"`
+}
+
+var (
+	// field matches the fields of metadata that programs ask for. The others are long, and for people.
+	field     = regexp.MustCompile(`(?m)^(Metadata-Version|Name|Version|Summary|Author|Author-email|Home-page|Project-URL|License|License-Expression|Requires-Python|Requires-Dist|Provides-Extra): (.*)\n`)
+	plainWord = regexp.MustCompile(`^\w[\w.+!-]*$`)
+)
+
+// installedFrom are the distributions in the directories of Python's path that were installed from root, or for development from below it.
+func installedFrom(root string, path []string) (all []Distribution) {
+	root, _ = filepath.EvalSymlinks(root) // without it nothing is below it
+	for _, dir := range path {
+		entries, _ := os.ReadDir(dir) // it need not be there
+		for _, e := range entries {
+			at, file := filepath.Join(dir, e.Name()), "METADATA"
+			switch ext := filepath.Ext(at); {
+			case ext == ".dist-info" && cameFrom(at, root):
+			case ext == ".egg-info" && isSource(root, dir):
+				file = "PKG-INFO"
+			default:
+				continue
+			}
+			d := readDistribution(at, file)
+			if plainWord.MatchString(d.Name) && plainWord.MatchString(d.Version) && !slices.ContainsFunc(all, func(o Distribution) bool { return o.Name == d.Name }) {
+				all = append(all, d)
+			}
+		}
+	}
+	return all
+}
+
+// renamedIn are the packages in root, as seen from there, among those that finders know by name. Those within another are left to that.
+func renamedIn(root string, known map[string]string) map[string]string {
+	root, _ = filepath.EvalSymlinks(root) // without it nothing is below it
+	packages := map[string]string{}
+	for name, dir := range known {
+		within := slices.ContainsFunc(slices.Collect(maps.Keys(known)), func(outer string) bool { return strings.HasPrefix(name, outer+".") })
+		dir, _ = filepath.EvalSymlinks(dir) // what is not there is nowhere
+		if rel, err := filepath.Rel(root, dir); err == nil && !within && filepath.Base(dir) != name && plainWord.MatchString(name) && isSource(root, dir) {
+			packages[name] = filepath.ToSlash(rel)
+		}
+	}
+	return packages
+}
+
+// cameFrom reports whether the sources of a distribution are on the path of the workers, by what PEP 610 has recorded.
+func cameFrom(info, root string) bool {
+	var origin struct {
+		URL string
+		Dir struct{ Editable bool } `json:"dir_info"`
+	}
+	if json.Unmarshal([]byte(headOf(info, "direct_url.json")), &origin) != nil {
+		return false
+	}
+	from, err := url.Parse(origin.URL)
+	if err != nil || from.Scheme != "file" {
+		return false
+	}
+	dir, err := filepath.EvalSymlinks(from.Path)
+	return err == nil && (dir == root || origin.Dir.Editable && isSource(root, dir))
+}
+
+// isSource reports whether a directory is in root, and of no environment there.
+func isSource(root, dir string) bool {
+	dir, _ = filepath.EvalSymlinks(dir) // what is not there is nowhere
+	rel, err := filepath.Rel(root, dir)
+	return err == nil && filepath.IsAbs(dir) && filepath.IsLocal(rel) && !ofPython.MatchString(filepath.ToSlash(rel))
+}
+
+func readDistribution(info, file string) Distribution {
+	d := Distribution{EntryPoints: headOf(info, "entry_points.txt")}
+	fields, _, _ := strings.Cut(headOf(info, file), "\n\n")
+	for _, m := range field.FindAllStringSubmatch(fields+"\n", -1) {
+		switch d.Metadata += m[0]; m[1] {
+		case "Name":
+			d.Name = m[2]
+		case "Version":
+			d.Version = m[2]
+		}
+	}
+	return d
+}
+
+// headOf is the beginning of a text file; "" where there is none.
+func headOf(dir, name string) string {
+	f, err := os.Open(filepath.Join(dir, name))
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+	text, _ := io.ReadAll(io.LimitReader(f, distributionBytesMax)) // what was read will do
+	return strings.ReplaceAll(string(text), "\r\n", "\n")
+}

@@ -1,0 +1,46 @@
+package detect
+
+import (
+	"maps"
+	"net/url"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"testing"
+)
+
+func TestDistributionsOfTheProjectAreFound(t *testing.T) {
+	t.Parallel()
+	root := filepath.Join(tree(t, map[string]string{
+		"a b/libs/one/setup.py":                           "",
+		"a b/src/old.egg-info/PKG-INFO":                   "Name: old\r\nVersion: 2\r\n",
+		"a b/env/lib/python3.12/pip.egg-info/PKG-INFO":    "Name: pip\nVersion: 3\n",
+		"a b/src/evil.egg-info/PKG-INFO":                  "Name: evil\nVersion: ../1\n",
+		"a b/elsewhere/not-on-the-path.egg-info/PKG-INFO": "Name: stale\nVersion: 1\n",
+	}), "a b")
+	files := map[string]string{"dev-1.dist-info/entry_points.txt": "[pytest11]\n", "index-1.dist-info/METADATA": "Name: index\nVersion: 1\n"}
+	for _, d := range []struct {
+		name, from string
+		editable   bool
+	}{{"dev", "libs/one", true}, {"whole", ".", false}, {"copied", "libs/one", false}, {"other", "..", true}} {
+		from := url.URL{Scheme: "file", Path: filepath.Join(root, d.from)}
+		files[d.name+"-1.dist-info/direct_url.json"] = `{"url": "` + from.String() + `", "dir_info": {"editable": ` + strconv.FormatBool(d.editable) + `}}`
+		files[d.name+"-1.dist-info/METADATA"] = "Name: " + d.name + "\nClassifier: long\nVersion: 1\n\nName: in the description\n"
+	}
+	want := []Distribution{{"dev", "1", "Name: dev\nVersion: 1\n", "[pytest11]\n"}, {"whole", "1", "Name: whole\nVersion: 1\n", ""}, {"old", "2", "Name: old\nVersion: 2\n", ""}}
+	if got := installedFrom(root, []string{tree(t, files), filepath.Join(root, "src"), filepath.Join(root, "env/lib/python3.12")}); !slices.Equal(got, want) {
+		t.Errorf("%q", got)
+	}
+}
+
+func TestPackagesThatAreCalledOtherwiseThanTheirDirectories(t *testing.T) {
+	t.Parallel()
+	root := tree(t, map[string]string{"lib/a.py": "", "same/a.py": "", "ns/part/a.py": "", "more/a.py": ""})
+	known := map[string]string{"mine": "lib", "mine.more": "more", "same": "same", "ns.part": "ns/part", "whole": ".", "other": "..", "gone": "none"}
+	for name, dir := range known {
+		known[name] = filepath.Join(root, dir)
+	}
+	if got := renamedIn(root, known); !maps.Equal(got, map[string]string{"mine": "lib", "ns.part": "ns/part", "whole": "."}) {
+		t.Error(got)
+	}
+}
