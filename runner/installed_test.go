@@ -14,7 +14,7 @@ class Case(unittest.TestCase):
         self.assertEqual((version("my.tool"), version("there")), ("1.2+g3", "1"))
         self.assertNotIn("MESH_TEST_INSTALLED", os.environ)
     def test_script(self):
-        ran = subprocess.run(["my-tool", "a b"], stdout=subprocess.PIPE, cwd="/")
+        ran = subprocess.run(["my-tool", "a b"], stdout=subprocess.PIPE, cwd="/", env={"PATH": os.environ["PATH"], "PYTHONDONTWRITEBYTECODE": "1"})
         self.assertEqual((ran.returncode, ran.stdout), (3, b"1.2+g3 a b\n"))
     def test_plugin(self):
         self.assertEqual("my_plugin" in sys.modules, "pytest" in sys.modules)
@@ -34,7 +34,7 @@ func TestAProjectIsInstalledAsAtHome(t *testing.T) {
 	b := newBed(t)
 	for _, f := range []suite.Framework{suite.Pytest, suite.Unittest} {
 		a := b.attempt(t, tree, suite.Config{Framework: f, Paths: ids("."), Share: &suite.Share{Parts: 1}})
-		a.Task.Spec.Env = map[string]string{"PYTHONPATH": "src", "PYTHONDONTWRITEBYTECODE": "1", "MESH_TEST_INSTALLED": installed}
+		a.Task.Spec.Env = map[string]string{"PYTHONPATH": "src", "MESH_TEST_INSTALLED": installed}
 		if c := b.run(t, a); c.result.Passed != 3 {
 			t.Errorf("%s:\n%s%+v", f, c.verdicts(), c.cases)
 		}

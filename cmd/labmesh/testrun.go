@@ -34,14 +34,15 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	var project detect.Project
 	var commit map[string]string
 	var asking sync.WaitGroup
-	if _, told := cfg.Task.Env["PYTHONPATH"]; !told {
-		asking.Go(func() { project = p.Project(ctx) }) // it starts an interpreter
-	}
+	asking.Go(func() { project = p.Project(ctx) }) // it starts an interpreter
 	asking.Go(func() { commit = withRepository(gitLabels(p.Root), p.Root) })
 	id, stats, err := f.ship.send(ctx, a, c, p.Root, client.BundleOptions{Paths: p.Ship, Rules: p.Asked})
 	asking.Wait()
 	if err != nil {
 		return fmt.Errorf("take %s to the mesh: %w", p.Root, err)
+	}
+	if _, told := cfg.Task.Env["PYTHONPATH"]; told {
+		project.Sources, project.Built = nil, nil
 	}
 	a.note("labmesh: suite %s: %s, %s of %s, %s sent%s", cfg.ID, cfg.Framework, english.Plural(stats.Files, "file", "files"), p.Root, bytesText(stats.SentBytes), findThere(&cfg.Task, project.Sources))
 	installThere(a, &cfg.Task, project.Installed)

@@ -36,15 +36,16 @@ var (
 	plainWord = regexp.MustCompile(`^\w[\w.+!-]*$`)
 )
 
-// installedFrom are the distributions in the directories of Python's path that were installed from root, or for development from below it.
-func installedFrom(root string, path []string) (all []Distribution) {
+// installedFrom are the distributions in the directories of Python's path that were installed from a directory of root: for
+// development, or from one that holds some of the tests.
+func installedFrom(root string, tests, path []string) (all []Distribution) {
 	root, _ = filepath.EvalSymlinks(root) // without it nothing is below it
 	for _, dir := range path {
 		entries, _ := os.ReadDir(dir) // it need not be there
 		for _, e := range entries {
 			at, file := filepath.Join(dir, e.Name()), "METADATA"
 			switch ext := filepath.Ext(at); {
-			case ext == ".dist-info" && cameFrom(at, root):
+			case ext == ".dist-info" && cameFrom(at, root, tests):
 			case ext == ".egg-info" && isSource(root, dir):
 				file = "PKG-INFO"
 			default:
@@ -74,7 +75,7 @@ func renamedIn(root string, known map[string]string) map[string]string {
 }
 
 // cameFrom reports whether the sources of a distribution are on the path of the workers, by what PEP 610 has recorded.
-func cameFrom(info, root string) bool {
+func cameFrom(info, root string, tests []string) bool {
 	var origin struct {
 		URL string
 		Dir struct{ Editable bool } `json:"dir_info"`
@@ -87,7 +88,8 @@ func cameFrom(info, root string) bool {
 		return false
 	}
 	dir, err := filepath.EvalSymlinks(from.Path)
-	return err == nil && (dir == root || origin.Dir.Editable && isSource(root, dir))
+	holds := func(test string) bool { return isSource(dir, filepath.Join(root, strings.Split(test, "::")[0])) }
+	return err == nil && isSource(root, dir) && (origin.Dir.Editable || slices.ContainsFunc(tests, holds))
 }
 
 // isSource reports whether a directory is in root, and of no environment there.

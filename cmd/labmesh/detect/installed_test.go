@@ -12,6 +12,7 @@ import (
 func TestDistributionsOfTheProjectAreFound(t *testing.T) {
 	t.Parallel()
 	root := filepath.Join(tree(t, map[string]string{
+		"a b/app/test_a.py":                               "",
 		"a b/libs/one/setup.py":                           "",
 		"a b/src/old.egg-info/PKG-INFO":                   "Name: old\r\nVersion: 2\r\n",
 		"a b/env/lib/python3.12/pip.egg-info/PKG-INFO":    "Name: pip\nVersion: 3\n",
@@ -22,13 +23,13 @@ func TestDistributionsOfTheProjectAreFound(t *testing.T) {
 	for _, d := range []struct {
 		name, from string
 		editable   bool
-	}{{"dev", "libs/one", true}, {"whole", ".", false}, {"copied", "libs/one", false}, {"other", "..", true}} {
+	}{{"dev", "libs/one", true}, {"whole", "app", false}, {"copied", "libs/one", false}, {"other", "..", true}} {
 		from := url.URL{Scheme: "file", Path: filepath.Join(root, d.from)}
 		files[d.name+"-1.dist-info/direct_url.json"] = `{"url": "` + from.String() + `", "dir_info": {"editable": ` + strconv.FormatBool(d.editable) + `}}`
 		files[d.name+"-1.dist-info/METADATA"] = "Name: " + d.name + "\nClassifier: long\nVersion: 1\n\nName: in the description\n"
 	}
 	want := []Distribution{{"dev", "1", "Name: dev\nVersion: 1\n", "[pytest11]\n"}, {"whole", "1", "Name: whole\nVersion: 1\n", ""}, {"old", "2", "Name: old\nVersion: 2\n", ""}}
-	if got := installedFrom(root, []string{tree(t, files), filepath.Join(root, "src"), filepath.Join(root, "env/lib/python3.12")}); !slices.Equal(got, want) {
+	if got := installedFrom(root, []string{"app/test_a.py::A"}, []string{tree(t, files), filepath.Join(root, "src"), filepath.Join(root, "env/lib/python3.12")}); !slices.Equal(got, want) {
 		t.Errorf("%q", got)
 	}
 }

@@ -77,7 +77,7 @@ func (p *Suite) Project(ctx context.Context) Project {
 	for _, dir := range seen {
 		add(dir)
 	}
-	added := Installed{installedFrom(p.Root, seen), renamedIn(p.Root, packages)}
+	added := Installed{installedFrom(p.Root, p.Paths, seen), renamedIn(p.Root, packages)}
 	installed := slices.DeleteFunc(slices.Clone(seen), func(dir string) bool {
 		return filepath.Base(dir) != "site-packages" && filepath.Base(dir) != "dist-packages"
 	})

@@ -11,10 +11,12 @@ SECTION = re.compile(r"^\[(?:console|gui)_scripts\].*((?:\n(?!\[).*)*)", re.MULT
 SCRIPT = re.compile(r"^(\w[\w.+-]*)[ \t]*=[ \t]*([\w.]+)[ \t]*:[ \t]*(\w+)([\w.]*)", re.MULTILINE)
 
 # It begins as a shell script, since the path of an interpreter may be too long for the first line, or have a blank.
+# Like one that pip has made, it finds the project whatever environment a test gives it.
 PROGRAM = """#!/bin/sh
 '''exec' '%s' "$0" "$@"
 ' '''
 import sys
+sys.path += %a
 from %s import %s as _entry
 if __name__ == "__main__":
     sys.exit(_entry%s())
@@ -57,12 +59,13 @@ def install(plan: dict) -> None:
         with contextlib.suppress(FileExistsError):  # an interpreter before has made it
             os.symlink(os.path.join(here, source), link)
     lacking = [d for d in given.get("distributions", ()) if not is_installed(d["name"], d["version"])]
+    path = [site, *filter(None, os.environ.get("PYTHONPATH", "").split(os.pathsep)), here]
     for d in lacking:
         info = os.path.join(site, "%s-%s.dist-info" % (normal(d["name"]), os.path.basename(d["version"])))
         write(os.path.join(info, "METADATA"), d["metadata"])
         write(os.path.join(info, "entry_points.txt"), d["entry_points"])
         for name, *entry in SCRIPT.findall("".join(SECTION.findall(d["entry_points"]))):
-            write(os.path.join(site, "bin", name), PROGRAM % (sys.executable.replace("'", "'\"'\"'"), *entry), 0o755)
+            write(os.path.join(site, "bin", name), PROGRAM % (sys.executable.replace("'", "'\"'\"'"), path, *entry), 0o755)
     if lacking or packages:
         sys.path.insert(1, site)
         put_first("PYTHONPATH", site)
