@@ -193,9 +193,12 @@ func TestL(t *testing.T)    { t.Error("the reason") }
 		t.Errorf("%+v", c.collected)
 	}
 	tree["Nest/n_test.go"] = tree["nest/n_test.go"]
-	c = b.run(t, b.attempt(t, tree, suite.Config{Framework: suite.Go, Collect: true, Paths: []string{"./Nest", "./nest"}}))
-	if c.result.Errors != 1 || !strings.Contains(c.collected[1].Error, "import collision") {
-		t.Errorf("two packages that differ in case: %+v", c.collected)
+	tree["uses/u_test.go"] = head("uses", "") + "import _ \"example.com/top/nest\"\nfunc TestU(t *testing.T) {}\n"
+	for _, second := range []string{"./nest", "./uses"} {
+		c = b.run(t, b.attempt(t, tree, suite.Config{Framework: suite.Go, Collect: true, Paths: []string{"./Nest", second}}))
+		if c.result.Errors != 1 || !strings.Contains(c.collected[1].Error, "import collision") {
+			t.Errorf("%s, which is or imports a package that differs from another in case: %+v", second, c.collected)
+		}
 	}
 }
 

@@ -38,18 +38,38 @@ type goAsked struct {
 
 // goPackage is what `go list` says of a package.
 type goPackage struct {
-	Dir, ImportPath           string
-	Match                     []string // the patterns that name it
-	TestGoFiles, XTestGoFiles []string
-	Error                     *struct{ Err string }
+	Dir, ImportPath                    string
+	Match                              []string // the patterns that name it
+	TestGoFiles, XTestGoFiles          []string
+	Imports, TestImports, XTestImports []string
+	Error                              *struct{ Err string }
 
 	at string // the directory, as ids name it
+}
+
+// collision begins what Go says of a package that is called like another but for case.
+const collision = "case-insensitive import collision"
+
+// collide gives packages the error that Go has for them in one run with the others: they import what one before spells in another case.
+func collide(packages []goPackage) {
+	spelled := map[string]string{}
+	for i, p := range packages {
+		for _, name := range slices.Concat([]string{p.ImportPath}, p.Imports, p.TestImports, p.XTestImports) {
+			switch first, known := spelled[strings.ToLower(name)]; {
+			case name == "C": // no package
+			case !known:
+				spelled[strings.ToLower(name)] = name
+			case first != name && p.Error == nil:
+				packages[i].Error = &struct{ Err string }{fmt.Sprintf("%s: %q and %q", collision, name, first)}
+			}
+		}
+	}
 }
 
 // misnamed reports whether Go refuses the package for its name, and would not if it were asked for by that: it is called like
 // another but for case, or like a pattern such as all.
 func (p goPackage) misnamed() bool {
-	return p.Error != nil && (strings.HasPrefix(p.Error.Err, "case-insensitive import collision") || p.Dir == "" && !strings.ContainsAny(p.ImportPath, "./"))
+	return p.Error != nil && (strings.HasPrefix(p.Error.Err, collision) || p.Dir == "" && !strings.ContainsAny(p.ImportPath, "./"))
 }
 
 // collectGo lists the tests of the packages of the paths.
@@ -119,6 +139,7 @@ func (c *goChunk) listGo(ctx context.Context, n int, m *goAsked) (list []collect
 	} else {
 		list = m.empty(packages)
 	}
+	collide(packages)
 	for _, p := range packages {
 		names, err := GoTests(filepath.Join(c.a.Work(), filepath.FromSlash(p.at)), slices.Concat(p.TestGoFiles, p.XTestGoFiles))
 		if p.misnamed() {
@@ -169,7 +190,7 @@ func (m *goAsked) empty(packages []goPackage) (list []collected) {
 // goPackages asks Go which packages there are in the n-th module; why is what kept it from saying so.
 func (c *goChunk) goPackages(ctx context.Context, n int, m *goAsked) (packages []goPackage, why string, err error) {
 	file := c.file("packages." + strconv.Itoa(n))
-	args := slices.Concat([]string{"list", "-e", "-json=Dir,ImportPath,Match,TestGoFiles,XTestGoFiles,Error"}, c.flags.selects(), unique(m.patterns))
+	args := slices.Concat([]string{"list", "-e", "-json=Dir,ImportPath,Match,TestGoFiles,XTestGoFiles,Imports,TestImports,XTestImports,Error"}, c.flags.selects(), unique(m.patterns))
 	limited, cancel := context.WithTimeout(ctx, listMax)
 	defer cancel()
 	exit, err := c.m.Launch(limited, c.a, c.goInto(file, m.home, args))
