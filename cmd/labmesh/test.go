@@ -3,8 +3,6 @@ package main
 import (
 	"context"
 	"encoding/hex"
-	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -249,15 +247,4 @@ func (f *testFlags) plan(words, rest []string) (p testPlan, err error) {
 	}
 	p.Suite, err = detect.Find(ask)
 	return p, err
-}
-
-// findThere has the tasks of a suite find packages in these directories of it. It says so.
-func findThere(task *labmesh.Spec, dirs []string) (said string) {
-	if len(dirs) == 0 {
-		return ""
-	}
-	env := map[string]string{"PYTHONPATH": strings.Join(dirs, string(filepath.ListSeparator))}
-	maps.Copy(env, task.Env)
-	task.Env = env
-	return ", with PYTHONPATH=" + printable(env["PYTHONPATH"])
 }

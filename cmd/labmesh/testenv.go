@@ -83,6 +83,22 @@ func followLink(words []string) []string {
 	return words
 }
 
+// setUnlessGiven sets a variable for the tasks of a suite, unless --env has.
+func setUnlessGiven(task *labmesh.Spec, name, value string) {
+	env := map[string]string{name: value}
+	maps.Copy(env, task.Env)
+	task.Env = env
+}
+
+// findThere has the tasks of a suite find packages in these directories of it. It says so.
+func findThere(task *labmesh.Spec, dirs []string) (said string) {
+	if len(dirs) == 0 {
+		return ""
+	}
+	setUnlessGiven(task, "PYTHONPATH", strings.Join(dirs, string(filepath.ListSeparator)))
+	return ", with PYTHONPATH=" + printable(task.Env["PYTHONPATH"])
+}
+
 // installThere has the tasks of a suite find the project installed as it is here, unless --env says otherwise.
 func installThere(a *app, task *labmesh.Spec, here detect.Installed) {
 	if len(here.Distributions)+len(here.Packages) == 0 {
@@ -93,9 +109,7 @@ func installThere(a *app, task *labmesh.Spec, here detect.Installed) {
 		a.note("labmesh: the metadata of what is installed here are too large to go along: workers have the sources of the project, without its version, entry points and scripts")
 		return
 	}
-	env := map[string]string{testInstalled: string(text)}
-	maps.Copy(env, task.Env)
-	task.Env = env
+	setUnlessGiven(task, testInstalled, string(text))
 }
 
 // asHere has the suite run as the environment here would have the framework run it, but for what --env says.

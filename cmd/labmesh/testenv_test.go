@@ -2,12 +2,14 @@ package main
 
 import (
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/cmd/labmesh/detect"
 	"github.com/labmesh/labmesh/internal/must"
 	suiterun "github.com/labmesh/labmesh/suite/run"
@@ -112,5 +114,28 @@ func TestGoflagsChooseTestsToo(t *testing.T) {
 	f, p := &testFlags{}, testPlan{Suite: detect.Suite{Framework: suiterun.Go, Choose: []string{"-run", "C"}, Args: []string{"-race"}}}
 	if err := f.goArgs(a, &p); err != nil || !f.failFast || strings.Join(slices.Concat(p.Choose, p.Args), " ") != "-run=A -skip=B -failfast -run C -race" {
 		t.Errorf("%q %q, %v", p.Choose, p.Args, err)
+	}
+}
+
+func TestTheInstallationGoesAlongWhereItFits(t *testing.T) {
+	t.Parallel()
+	renamed := detect.Installed{Packages: map[string]string{"a": "lib"}}
+	large := detect.Installed{Distributions: []detect.Distribution{{Metadata: strings.Repeat("x", installedBytesMax)}}}
+	for name, c := range map[string]struct {
+		here        detect.Installed
+		given, want map[string]string
+		note        bool
+	}{
+		"none":       {},
+		"some":       {here: renamed, given: map[string]string{"A": "1"}, want: map[string]string{"A": "1", testInstalled: `{"packages":{"a":"lib"}}`}},
+		"turned off": {here: renamed, given: map[string]string{testInstalled: ""}, want: map[string]string{testInstalled: ""}},
+		"too large":  {here: large, note: true},
+	} {
+		var notes strings.Builder
+		task := labmesh.Spec{Env: c.given}
+		installThere(newApp(strings.NewReader(""), io.Discard, &notes, os.LookupEnv), &task, c.here)
+		if !maps.Equal(task.Env, c.want) || strings.Contains(notes.String(), "too large") != c.note {
+			t.Errorf("%s: env %q, said %q", name, task.Env, notes.String())
+		}
 	}
 }
