@@ -16,6 +16,7 @@ class Case(unittest.TestCase):
     def test_script(self):
         ran = subprocess.run(["my-tool", "a b"], stdout=subprocess.PIPE, cwd="/", env={"PATH": os.environ["PATH"], "PYTHONDONTWRITEBYTECODE": "1"})
         self.assertEqual((ran.returncode, ran.stdout), (3, b"1.2+g3 a b\n"))
+        self.assertEqual([subprocess.check_output(name, env=dict(os.environ, PYTHONDONTWRITEBYTECODE="1")) for name in ("in-python", "in-sh")], [b"__main__ True\n", b"sh\n"])
     def test_plugin(self):
         self.assertEqual("my_plugin" in sys.modules, "pytest" in sys.modules)
 `
@@ -26,11 +27,13 @@ func TestAProjectIsInstalledAsAtHome(t *testing.T) {
 	needPytest(t)
 	tree := map[string]string{"test_a.py": usesItsInstallation, "src/my_plugin.py": "", "lib/__init__.py": "",
 		"src/my_tool.py":                     "import sys, importlib.metadata as m\nclass Cli:\n    def main(): print(m.version('my_tool'), sys.argv[1]); return 3\n",
+		"bin/in-python":                      "#!/no/python\nfrom __future__ import division\nimport my_tool, sys\nprint(__name__, __file__ == sys.argv[0])\n",
+		"bin/in-sh":                          "#!/bin/sh\necho sh\n",
 		"src/my_tool-0.9.dist-info/METADATA": "Name: my.tool\nVersion: 0.9\n",
 		"src/there-1.dist-info/METADATA":     "Name: there\nVersion: 1\n",
 	}
 	const installed = `{"packages": {"lab.tools": "lib"}, "distributions": [{"name": "there", "version": "1", "metadata": "", "entry_points": ""}, {"name": "my.tool", "version": "1.2+g3", "metadata": "Name: my.tool\nVersion: 1.2+g3\n",
-		"entry_points": "[console_scripts]\nmore = a:b [extra]\nmy-tool = my_tool:Cli.main\n\n[pytest11]\nmine = my_plugin\n"}]}`
+		"scripts": ["bin/in-python", "bin/ignored", "bin/in-sh"], "entry_points": "[console_scripts]\nmore = a:b [extra]\nmy-tool = my_tool:Cli.main\n\n[pytest11]\nmine = my_plugin\n"}]}`
 	b := newBed(t)
 	for _, f := range []suite.Framework{suite.Pytest, suite.Unittest} {
 		a := b.attempt(t, tree, suite.Config{Framework: f, Paths: ids("."), Share: &suite.Share{Parts: 1}})

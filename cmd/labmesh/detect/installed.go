@@ -28,12 +28,18 @@ type Distribution struct {
 	Version     string `json:"version"`
 	Metadata    string `json:"metadata"`
 	EntryPoints string `json:"entry_points"`
+	// Scripts are the files of the root that the installation has copied to the PATH.
+	Scripts []string `json:"scripts,omitempty"`
 }
 
 var (
 	// field matches the fields of metadata that programs ask for. The others are long, and for people.
 	field     = regexp.MustCompile(`(?m)^(Metadata-Version|Name|Version|Summary|Author|Author-email|Home-page|Project-URL|License|License-Expression|Requires-Python|Requires-Dist|Provides-Extra): (.*)\n`)
 	plainWord = regexp.MustCompile(`^\w[\w.+!-]*$`)
+	// onPath matches the programs in the list of installed files.
+	onPath = regexp.MustCompile(`(?m)^(?:\.\./)+bin/(\w[\w.+-]*),`)
+	// fileWord matches what may be a path in the configuration of a project.
+	fileWord = regexp.MustCompile(`[\w./+-]+`)
 )
 
 // installedFrom are the distributions in the directories of Python's path that were installed from a directory of root: for
@@ -43,15 +49,14 @@ func installedFrom(root string, tests, path []string) (all []Distribution) {
 	for _, dir := range path {
 		entries, _ := os.ReadDir(dir) // it need not be there
 		for _, e := range entries {
-			at, file := filepath.Join(dir, e.Name()), "METADATA"
-			switch ext := filepath.Ext(at); {
-			case ext == ".dist-info" && cameFrom(at, root, tests):
-			case ext == ".egg-info" && isSource(root, dir):
-				file = "PKG-INFO"
-			default:
-				continue
+			at := filepath.Join(dir, e.Name())
+			var d Distribution
+			if from := cameFrom(at, root, tests); from != "" {
+				d = readDistribution(at, "METADATA")
+				d.Scripts = scriptsOf(at, root, from)
+			} else if filepath.Ext(at) == ".egg-info" && isSource(root, dir) {
+				d = readDistribution(at, "PKG-INFO")
 			}
-			d := readDistribution(at, file)
 			if plainWord.MatchString(d.Name) && plainWord.MatchString(d.Version) && !slices.ContainsFunc(all, func(o Distribution) bool { return o.Name == d.Name }) {
 				all = append(all, d)
 			}
@@ -74,22 +79,46 @@ func renamedIn(root string, known map[string]string) map[string]string {
 	return packages
 }
 
-// cameFrom reports whether the sources of a distribution are on the path of the workers, by what PEP 610 has recorded.
-func cameFrom(info, root string, tests []string) bool {
+// cameFrom is the directory that a distribution was installed from, by what PEP 610 has recorded; "" unless workers have it on their path.
+func cameFrom(info, root string, tests []string) string {
 	var origin struct {
 		URL string
 		Dir struct{ Editable bool } `json:"dir_info"`
 	}
-	if json.Unmarshal([]byte(headOf(info, "direct_url.json")), &origin) != nil {
-		return false
+	if filepath.Ext(info) != ".dist-info" || json.Unmarshal([]byte(headOf(info, "direct_url.json")), &origin) != nil {
+		return ""
 	}
 	from, err := url.Parse(origin.URL)
 	if err != nil || from.Scheme != "file" {
-		return false
+		return ""
 	}
 	dir, err := filepath.EvalSymlinks(from.Path)
 	holds := func(test string) bool { return isSource(dir, filepath.Join(root, strings.Split(test, "::")[0])) }
-	return err == nil && isSource(root, dir) && (origin.Dir.Editable || slices.ContainsFunc(tests, holds))
+	if err == nil && isSource(root, dir) && (origin.Dir.Editable || slices.ContainsFunc(tests, holds)) {
+		return dir
+	}
+	return ""
+}
+
+// scriptsOf are the sources of the programs that were installed from a project, as seen from root. An installation does not say where
+// it took them: they are where the configuration names them, or in the usual directories.
+func scriptsOf(info, root, project string) (scripts []string) {
+	var named []string
+	for _, file := range projectFiles {
+		named = append(named, fileWord.FindAllString(headOf(project, file), -1)...)
+	}
+	for _, m := range onPath.FindAllStringSubmatch(headOf(info, "RECORD"), -1) {
+		for _, word := range slices.Concat(named, []string{"bin/" + m[1], "scripts/" + m[1]}) {
+			if filepath.Base(word) != m[1] || headOf(project, word) == "" {
+				continue
+			}
+			if rel, err := filepath.Rel(root, filepath.Join(project, word)); err == nil && filepath.IsLocal(rel) {
+				scripts = append(scripts, filepath.ToSlash(rel))
+				break
+			}
+		}
+	}
+	return scripts
 }
 
 // isSource reports whether a directory is in root, and of no environment there.

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"net/url"
 	"path/filepath"
-	"slices"
+	"reflect"
 	"strconv"
 	"testing"
 )
@@ -13,13 +13,18 @@ func TestDistributionsOfTheProjectAreFound(t *testing.T) {
 	t.Parallel()
 	root := filepath.Join(tree(t, map[string]string{
 		"a b/app/test_a.py":                               "",
-		"a b/libs/one/setup.py":                           "",
+		"a b/libs/one/setup.py":                           "setup(name='dev', scripts=['tools/run.sh', *glob('bin/*')])",
+		"a b/libs/one/tools/run.sh":                       "#!/bin/sh",
+		"a b/libs/one/bin/run.sh":                         "another",
+		"a b/libs/one/bin/globbed":                        "#!python",
+		"a b/libs/one/dev/__init__.py":                    "",
 		"a b/src/old.egg-info/PKG-INFO":                   "Name: old\r\nVersion: 2\r\n",
 		"a b/env/lib/python3.12/pip.egg-info/PKG-INFO":    "Name: pip\nVersion: 3\n",
 		"a b/src/evil.egg-info/PKG-INFO":                  "Name: evil\nVersion: ../1\n",
 		"a b/elsewhere/not-on-the-path.egg-info/PKG-INFO": "Name: stale\nVersion: 1\n",
 	}), "a b")
 	files := map[string]string{"dev-1.dist-info/entry_points.txt": "[pytest11]\n", "index-1.dist-info/METADATA": "Name: index\nVersion: 1\n"}
+	files["dev-1.dist-info/RECORD"] = "../../../bin/dev,,\r\n../../../bin/globbed,,\r\n../../../bin/run.sh,,\r\n"
 	for _, d := range []struct {
 		name, from string
 		editable   bool
@@ -28,8 +33,12 @@ func TestDistributionsOfTheProjectAreFound(t *testing.T) {
 		files[d.name+"-1.dist-info/direct_url.json"] = `{"url": "` + from.String() + `", "dir_info": {"editable": ` + strconv.FormatBool(d.editable) + `}}`
 		files[d.name+"-1.dist-info/METADATA"] = "Name: " + d.name + "\nClassifier: long\nVersion: 1\n\nName: in the description\n"
 	}
-	want := []Distribution{{"dev", "1", "Name: dev\nVersion: 1\n", "[pytest11]\n"}, {"whole", "1", "Name: whole\nVersion: 1\n", ""}, {"old", "2", "Name: old\nVersion: 2\n", ""}}
-	if got := installedFrom(root, []string{"app/test_a.py::A"}, []string{tree(t, files), filepath.Join(root, "src"), filepath.Join(root, "env/lib/python3.12")}); !slices.Equal(got, want) {
+	want := []Distribution{
+		{"dev", "1", "Name: dev\nVersion: 1\n", "[pytest11]\n", []string{"libs/one/bin/globbed", "libs/one/tools/run.sh"}},
+		{"whole", "1", "Name: whole\nVersion: 1\n", "", nil},
+		{"old", "2", "Name: old\nVersion: 2\n", "", nil},
+	}
+	if got := installedFrom(root, []string{"app/test_a.py::A"}, []string{tree(t, files), filepath.Join(root, "src"), filepath.Join(root, "env/lib/python3.12")}); !reflect.DeepEqual(got, want) {
 		t.Errorf("%q", got)
 	}
 }

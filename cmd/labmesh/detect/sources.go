@@ -21,7 +21,10 @@ const pythonPatience = 3 * time.Second
 // inFind leads to a key of the table `packages.find` of setuptools, whether that is a section or within a line.
 const inFind = `(?:packages\.find\].*\n(?:(?:[^\[\n].*)?\n)*?\s*|\bfind\.|\bfind\s*=\s*\{[^}]*?)`
 
-// sourceSigns are how projects name the directories that hold their packages, in pyproject.toml, setup.cfg and setup.py.
+// projectFiles say how a project is installed.
+var projectFiles = []string{"pyproject.toml", "setup.cfg", "setup.py"}
+
+// sourceSigns are how projects name the directories that hold their packages.
 var sourceSigns = []*regexp.Regexp{
 	regexp.MustCompile(`(?m)^\s*(?:package[-_]dir|python-source)\s*=\s*["']([^"']+)["']`),         // pdm, maturin
 	regexp.MustCompile(`package[-_]dir\s*=\s*(?:dict\()?\{?\s*["']{2}\s*[:=]\s*["']([^"']+)["']`), // setuptools
@@ -77,7 +80,8 @@ func (p *Suite) Project(ctx context.Context) Project {
 	for _, dir := range seen {
 		add(dir)
 	}
-	added := Installed{installedFrom(p.Root, p.Paths, seen), renamedIn(p.Root, packages)}
+	here, _ := os.Getwd() // `python -m pytest` looks there too; without it nothing is found
+	added := Installed{installedFrom(p.Root, p.Paths, append(slices.Clone(seen), here)), renamedIn(p.Root, packages)}
 	installed := slices.DeleteFunc(slices.Clone(seen), func(dir string) bool {
 		return filepath.Base(dir) != "site-packages" && filepath.Base(dir) != "dist-packages"
 	})
@@ -151,7 +155,7 @@ func sourcesOf(root, below string) (dirs []string) {
 	for at := path.Clean(below); ; at = path.Dir(at) {
 		dir := filepath.Join(root, filepath.FromSlash(at))
 		found := false
-		for _, name := range []string{"pyproject.toml", "setup.cfg", "setup.py"} {
+		for _, name := range projectFiles {
 			text, err := os.ReadFile(filepath.Join(dir, name))
 			if err != nil || !packaged.Match(text) {
 				continue

@@ -17,9 +17,14 @@ PROGRAM = """#!/bin/sh
 ' '''
 import sys
 sys.path += %a
-from %s import %s as _entry
+"""
+ENTRY = """from %s import %s as _entry
 if __name__ == "__main__":
     sys.exit(_entry%s())
+"""
+SOURCE = """with open(%a, "rb") as _source:
+    _code = compile(_source.read(), __file__, "exec")
+exec(_code)
 """
 
 
@@ -38,10 +43,24 @@ def is_installed(name: str, version: str) -> bool:
     return False
 
 
-def write(path: str, text: str, mode: int = 0o644) -> None:
+def write(path: str, content: bytes, mode: int = 0o644) -> None:
     os.makedirs(os.path.dirname(path), exist_ok=True)
-    with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, mode), "w", encoding="utf-8") as f:
-        f.write(text)
+    with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, mode), "wb") as f:
+        f.write(content)
+
+
+def programs(distribution: dict, path: list) -> dict:
+    """What the programs of a distribution hold, by their names. Those of Python run in this interpreter, with a path added to theirs."""
+    start = PROGRAM % (sys.executable.replace("'", "'\"'\"'"), path)
+    made = {}
+    for script in distribution.get("scripts", ()):
+        source = os.path.join(here, script)
+        with contextlib.suppress(FileNotFoundError), open(source, "rb") as f:  # it may be ignored
+            content = f.read()
+            made[os.path.basename(script)] = os.fsencode(start + SOURCE % source) if re.match(rb"#!.*python", content) else content
+    for name, *entry in SCRIPT.findall("".join(SECTION.findall(distribution["entry_points"]))):
+        made[name] = os.fsencode(start + ENTRY % tuple(entry))
+    return made
 
 
 def put_first(variable: str, directory: str) -> None:
@@ -62,10 +81,10 @@ def install(plan: dict) -> None:
     path = [site, *filter(None, os.environ.get("PYTHONPATH", "").split(os.pathsep)), here]
     for d in lacking:
         info = os.path.join(site, "%s-%s.dist-info" % (normal(d["name"]), os.path.basename(d["version"])))
-        write(os.path.join(info, "METADATA"), d["metadata"])
-        write(os.path.join(info, "entry_points.txt"), d["entry_points"])
-        for name, *entry in SCRIPT.findall("".join(SECTION.findall(d["entry_points"]))):
-            write(os.path.join(site, "bin", name), PROGRAM % (sys.executable.replace("'", "'\"'\"'"), path, *entry), 0o755)
+        write(os.path.join(info, "METADATA"), d["metadata"].encode())
+        write(os.path.join(info, "entry_points.txt"), d["entry_points"].encode())
+        for name, content in programs(d, path).items():
+            write(os.path.join(site, "bin", name), content, 0o755)
     if lacking or packages:
         sys.path.insert(1, site)
         put_first("PYTHONPATH", site)
