@@ -223,6 +223,9 @@ func detectPython(t target) suiterun.Framework {
 var unittestPattern = regexp.MustCompile(`(^| )(-p ?|--pattern[ =])\S*\.py( |$)`)
 
 func head(path string) []byte {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // to open a named pipe waits for a writer
+		return nil
+	}
 	f, err := os.Open(path)
 	if err != nil {
 		return nil

@@ -2,7 +2,6 @@ package detect
 
 import (
 	"encoding/json"
-	"io"
 	"maps"
 	"net/url"
 	"os"
@@ -12,7 +11,7 @@ import (
 	"strings"
 )
 
-// distributionBytesMax bounds what is read of each file of a distribution.
+// distributionBytesMax bounds what is taken of each file of a distribution.
 const distributionBytesMax = 64 << 10
 
 // Installed is what an installation adds to the sources of a project.
@@ -144,11 +143,6 @@ func readDistribution(info, file string) Distribution {
 
 // headOf is the beginning of a text file; "" where there is none.
 func headOf(dir, name string) string {
-	f, err := os.Open(filepath.Join(dir, name))
-	if err != nil {
-		return ""
-	}
-	defer f.Close()
-	text, _ := io.ReadAll(io.LimitReader(f, distributionBytesMax)) // what was read will do
-	return strings.ReplaceAll(string(text), "\r\n", "\n")
+	text := head(filepath.Join(dir, name))
+	return strings.ReplaceAll(string(text[:min(len(text), distributionBytesMax)]), "\r\n", "\n")
 }

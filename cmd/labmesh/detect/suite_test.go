@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/labmesh/labmesh"
@@ -207,6 +208,24 @@ func TestSourcesAreAllThatPythonFindsInTheProject(t *testing.T) {
 	p := Suite{Root: root, Framework: "pytest", Paths: []string{"."}}
 	if dirs := p.Project(t.Context()).Sources; strings.Join(dirs, " ") != want {
 		t.Errorf("%q, want %s", dirs, want)
+	}
+}
+
+// TestAnEggInfoCountsWhereTheCommandIsTyped, as for `python -m pytest`.
+func TestAnEggInfoCountsWhereTheCommandIsTyped(t *testing.T) {
+	p := Suite{Root: tree(t, map[string]string{"tool.egg-info/PKG-INFO": "Name: tool\nVersion: 1\n"}), Framework: "pytest", Paths: []string{"."}}
+	t.Chdir(p.Root)
+	if got := p.Project(t.Context()).Installed.Distributions; len(got) != 1 || got[0].Name != "tool" {
+		t.Errorf("%q", got)
+	}
+}
+
+func TestANamedPipeIsNotWaitedFor(t *testing.T) {
+	t.Parallel()
+	dir := tree(t, map[string]string{"test_a.py": pytestFile})
+	must.Do(t, syscall.Mkfifo(filepath.Join(dir, "test_0.py"), 0o600))
+	if p, err := Find(Ask{Words: []string{dir}}); err != nil || p.Framework != suiterun.Pytest {
+		t.Errorf("%s, %v", p.Framework, err)
 	}
 }
 
