@@ -27,6 +27,8 @@ const (
 type BundleOptions struct {
 	// Paths are what is taken, relative to the directory: all of it when there are none.
 	Paths []string
+	// Beside are names in the directory itself that are taken with Paths, unless they are ignored.
+	Beside []string
 	// NoIgnore takes also what git ignores and .labmeshignore leaves out.
 	NoIgnore bool
 	// Rules have the last word: patterns as in .gitignore that leave out what they
@@ -64,7 +66,7 @@ type BundleStats struct {
 func (c *Client) UploadBundle(ctx context.Context, dir string, opts BundleOptions) (id string, stats BundleStats, err error) {
 	u := &upload{c: c, progress: opts.Progress, seen: map[content.Hash]bool{}}
 	m, err := pack.Dir(ctx, dir, pack.Options{
-		Paths: opts.Paths, NoIgnore: opts.NoIgnore, Rules: opts.Rules, Unused: opts.Unused,
+		Paths: opts.Paths, Beside: opts.Beside, NoIgnore: opts.NoIgnore, Rules: opts.Rules, Unused: opts.Unused,
 		Refused: opts.Refused, LeftOut: opts.LeftOut, Private: opts.Private, Begin: opts.Begin, Limits: content.Bundle(),
 	}, u.put)
 	if err == nil {

@@ -39,6 +39,8 @@ type Options struct {
 	// below them. Without any it is the whole directory. What is named here is
 	// taken also where it is ignored; what is below it is not.
 	Paths []string
+	// Beside are names in the directory itself that are taken with Paths, unless they are ignored.
+	Beside []string
 	// NoIgnore also packs what git ignores and .labmeshignore leaves out, except .git.
 	NoIgnore bool
 	// Rules have the last word, also over NoIgnore: patterns as in .gitignore that

@@ -266,6 +266,24 @@ func TestIgnoredAsGitIgnores(t *testing.T) {
 	}
 }
 
+func TestWhatIsBesideThePathsGoesUnlessItIsIgnored(t *testing.T) {
+	t.Parallel()
+	root := write(t, t.TempDir(), map[string]string{
+		".gitignore": "local.py\n*.o\nmade/\n", ".labmeshignore": "big\n", "a.py": "", "local.py": "", "big/b": "", "other": "",
+		"pkg/c": "", "pkg/tests/d": "", "pkg/tests/d.o": "", "made/e": "", "made/f": "",
+	})
+	var c chunks
+	var left []string
+	m := dir(t, &c, root, pack.Options{
+		Paths: []string{"pkg/tests", "made/e"}, Beside: []string{"a.py", "local.py", "big", "pkg", "made", "none"},
+		LeftOut: func(p string) { left = append(left, p) },
+	})
+	slices.Sort(left)
+	if got := paths(t, &c, m); !slices.Equal(got, []string{"a.py", "made/e", "pkg/c", "pkg/tests/d"}) || !slices.Equal(left, []string{"big/", "local.py", "made/", "pkg/tests/d.o"}) {
+		t.Errorf("packed %q, left out %q", got, left)
+	}
+}
+
 func TestWhatIsNoTreeIsRefusedByName(t *testing.T) {
 	t.Parallel()
 	for name, make := range map[string]func(dir string) error{

@@ -74,6 +74,8 @@ func (t *trees) survey(ctx context.Context, dir string, opts Options) error {
 	paths := opts.Paths
 	if len(paths) == 0 {
 		paths = []string{"."}
+	} else if err := main.beside(opts.Beside); err != nil { // first: the way to a path is not ignored
+		return err
 	}
 	for _, p := range paths {
 		if err := main.start(p); err != nil {
@@ -164,7 +166,8 @@ type walker struct {
 	root   *os.Root
 	at     string // where it is in the tree
 	opts   Options
-	ignore *ignore // nil: nothing is
+	ignore *ignore         // nil: nothing is
+	done   map[string]bool // directories that were packed: paths may lie in one another
 }
 
 func (t *trees) walker(ctx context.Context, dir, at string, opts Options) (*walker, error) {
@@ -173,7 +176,7 @@ func (t *trees) walker(ctx context.Context, dir, at string, opts Options) (*walk
 		return nil, err
 	}
 	t.roots = append(t.roots, root)
-	return &walker{trees: t, ctx: ctx, root: root, at: at, opts: opts}, nil
+	return &walker{trees: t, ctx: ctx, root: root, at: at, opts: opts, done: map[string]bool{}}, nil
 }
 
 // start packs a path that was asked for.
@@ -206,8 +209,25 @@ func (w *walker) start(p string) error {
 	return w.add(name, info.Mode(), info, true)
 }
 
+// beside packs those entries of the directory itself that have one of these names and are not ignored.
+func (w *walker) beside(names []string) error {
+	if len(names) == 0 {
+		return nil
+	}
+	return w.some(".", asGit, func(d fs.DirEntry) bool { return slices.Contains(names, d.Name()) })
+}
+
 // dir packs what is in a directory.
 func (w *walker) dir(name string, in fate) error {
+	if w.done[name] {
+		return nil
+	}
+	w.done[name] = in != passed
+	return w.some(name, in, func(fs.DirEntry) bool { return true })
+}
+
+// some packs what is in a directory and is meant.
+func (w *walker) some(name string, in fate, meant func(fs.DirEntry) bool) error {
 	if err := w.ctx.Err(); err != nil {
 		return err
 	}
@@ -229,6 +249,9 @@ func (w *walker) dir(name string, in fate) error {
 		}
 	}
 	for _, d := range list {
+		if !meant(d) {
+			continue
+		}
 		if err := w.child(path.Join(name, d.Name()), d, in); err != nil {
 			return err
 		}
