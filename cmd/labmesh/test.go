@@ -49,7 +49,8 @@ func newTestCommand(a *app) *cobra.Command {
 		Long: `Run the tests of PATHs spread over all workers that fit: pytest, unittest or go test,
 or with --command anything that writes JUnit XML. The git work tree that holds the
 PATHs goes along (without what git ignores and .labmeshignore names; outside git the
-PATHs do), so a worker needs the interpreter and what the tests import from elsewhere.
+PATHs do, with the sources of their project), so a worker needs the interpreter and what
+the tests import from elsewhere.
 
 One worker collects the tests. Then each gets as many as it will do in its share of
 the time that is left, long ones first, so that all finish together: how long a test

@@ -42,7 +42,7 @@ func (r *testRun) report(rep *suiterun.Report, files []brought, covered *goCover
 		return f.Reason != "" && slices.ContainsFunc(bad, func(other suite.Fault) bool { return other.Reason == f.Reason })
 	}))
 	if len(p.Ship) > 0 && missesFiles(rep) {
-		fmt.Fprintf(&page, "Only %s went to the workers, as this is no git work tree: `--bundle .` takes all of this directory along.\n", shorten(strings.Join(p.Ship, ", "), 3*cellCharsMax))
+		fmt.Fprintf(&page, "Only %s went to the workers, as this is no git work tree: `--bundle .` takes all of this directory along.\n", shorten(strings.Join(p.Sent(), ", "), 3*cellCharsMax))
 	}
 	page.names("flaky: it passed after it had failed", func(r *suite.Result) bool { return r.Flaky })
 	page.names("in quarantine, not counted", func(r *suite.Result) bool { return r.Verdict.Bad() && r.Case.Quarantined })

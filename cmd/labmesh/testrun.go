@@ -36,7 +36,7 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	var asking sync.WaitGroup
 	asking.Go(func() { project = p.Project(ctx) }) // it starts an interpreter
 	asking.Go(func() { commit = withRepository(gitLabels(p.Root), p.Root) })
-	id, stats, err := f.ship.send(ctx, a, c, p.Root, client.BundleOptions{Paths: p.Ship, Rules: p.Asked})
+	id, stats, err := f.ship.send(ctx, a, c, p.Root, client.BundleOptions{Paths: p.Ship, Beside: p.Beside, Rules: p.Asked})
 	asking.Wait()
 	if err != nil {
 		return fmt.Errorf("take %s to the mesh: %w", p.Root, err)

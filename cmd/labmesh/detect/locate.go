@@ -43,6 +43,7 @@ func (p *Suite) locate(bundle string, targets []target) error {
 		p.Root = cwd
 		if p.inside(targets, "") == nil {
 			p.Ship = p.only(targets)
+			p.Beside = p.projectAround()
 			return nil
 		}
 	}
@@ -63,11 +64,7 @@ func workspace(module string) (root string, ship []string) {
 	if root == "" || os.Getenv("GOWORK") == "off" {
 		return "", nil
 	}
-	text, err := os.ReadFile(filepath.Join(root, "go.work"))
-	if err != nil {
-		return "", nil
-	}
-	file, err := modfile.ParseWork("go.work", text, nil)
+	file, err := modfile.ParseWork("go.work", head(filepath.Join(root, "go.work")), nil)
 	if err != nil {
 		return "", nil // Go says best what is wrong
 	}
@@ -145,6 +142,43 @@ func (p *Suite) only(targets []target) (ship []string) {
 	return ship
 }
 
+// projectAround lists what of the root makes up a project of Python of which only some paths are sent: its modules, its packages and
+// the directories that hold more of them, or the tests. Without these a worker would test the version that it has installed.
+func (p *Suite) projectAround() (names []string) {
+	if p.Framework != suiterun.Pytest && p.Framework != suiterun.Unittest {
+		return nil
+	}
+	var parts []string
+	for _, at := range p.Ship {
+		if sources, found := sourcesOf(p.Root, at); found {
+			parts = append(append(parts, sources...), filepath.Join(p.Root, at))
+		}
+	}
+	if len(parts) == 0 {
+		return nil
+	}
+	entries, _ := os.ReadDir(p.Root) // who packs it says why not
+	for _, e := range entries {
+		at := filepath.Join(p.Root, e.Name())
+		within := func(part string) bool { return part == at || strings.HasPrefix(part, at+string(filepath.Separator)) }
+		if filepath.Ext(at) == ".py" || holds(filepath.Join(at, "__init__.py"), "") || slices.ContainsFunc(parts, within) {
+			names = append(names, e.Name())
+		}
+	}
+	return names
+}
+
+// Sent lists what goes to the workers where not all of the root does.
+func (p *Suite) Sent() []string {
+	apart := slices.DeleteFunc(slices.Clone(p.Ship), func(at string) bool { return slices.Contains(p.Beside, strings.Split(at, "/")[0]) })
+	return append(apart, p.Beside...)
+}
+
+// moduleIn is the path of the Go module that begins in dir, "" where none does.
+func moduleIn(dir string) string {
+	return modfile.ModulePath(head(filepath.Join(dir, "go.mod")))
+}
+
 // packageDir is the directory that an import path means in the Go module around here; "" where there is none.
 func packageDir(imported string) string {
 	here, err := os.Getwd()
@@ -152,11 +186,11 @@ func packageDir(imported string) string {
 		return ""
 	}
 	root := Above(here, "go.mod")
-	text, err := os.ReadFile(filepath.Join(root, "go.mod"))
-	if err != nil {
+	module := moduleIn(root)
+	if module == "" {
 		return ""
 	}
-	below, inside := strings.CutPrefix(imported+"/", modfile.ModulePath(text)+"/")
+	below, inside := strings.CutPrefix(imported+"/", module+"/")
 	if dir := filepath.Join(root, filepath.FromSlash(below)); inside && isDir(dir) {
 		return dir
 	}
@@ -169,9 +203,7 @@ func (p *Suite) Imports() func(dir string) string {
 	module := func(dir string) string {
 		name, known := modules[dir]
 		if !known {
-			if text, err := os.ReadFile(filepath.Join(p.Root, filepath.FromSlash(dir), "go.mod")); err == nil {
-				name = modfile.ModulePath(text)
-			}
+			name = moduleIn(filepath.Join(p.Root, filepath.FromSlash(dir)))
 			modules[dir] = name
 		}
 		return name

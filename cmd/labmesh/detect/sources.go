@@ -87,7 +87,8 @@ func (p *Suite) Project(ctx context.Context) Project {
 	})
 	for _, t := range p.Paths {
 		at, _, _ := strings.Cut(t, "::")
-		for _, dir := range sourcesOf(p.Root, at) {
+		sources, _ := sourcesOf(p.Root, at)
+		for _, dir := range sources {
 			if dir == p.Root || slices.Contains(seen, dir) {
 				continue
 			}
@@ -151,13 +152,13 @@ func pythonFinds(ctx context.Context) (dirs []string, packages map[string]string
 }
 
 // sourcesOf are the directories that hold the packages of the project around a path below root, as its files say.
-func sourcesOf(root, below string) (dirs []string) {
+// Found is whether there is such a project.
+func sourcesOf(root, below string) (dirs []string, found bool) {
 	for at := path.Clean(below); ; at = path.Dir(at) {
 		dir := filepath.Join(root, filepath.FromSlash(at))
-		found := false
 		for _, name := range projectFiles {
-			text, err := os.ReadFile(filepath.Join(dir, name))
-			if err != nil || !packaged.Match(text) {
+			text := head(filepath.Join(dir, name))
+			if !packaged.Match(text) {
 				continue
 			}
 			found = true
@@ -171,7 +172,7 @@ func sourcesOf(root, below string) (dirs []string) {
 			dirs = append(dirs, filepath.Join(dir, "src")) // where all tools look that are not told otherwise
 		}
 		if found || at == "." || at == "/" {
-			return dirs
+			return dirs, found
 		}
 	}
 }

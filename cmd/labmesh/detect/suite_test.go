@@ -161,12 +161,29 @@ func TestWhereAProjectHasItsPackages(t *testing.T) {
 	} {
 		root := tree(t, c.files)
 		var got []string
-		for _, dir := range sourcesOf(root, "tests/test_a.py") {
+		dirs, _ := sourcesOf(root, "tests/test_a.py")
+		for _, dir := range dirs {
 			rel := must.Get(filepath.Rel(root, dir))(t)
 			got = append(got, rel)
 		}
 		if text := strings.Join(got, " "); text != c.want {
 			t.Errorf("%s: %q, want %q", name, text, c.want)
+		}
+	}
+}
+
+// TestOutsideGitAProjectHasItsSourcesSent, and not its data or its virtual environment.
+func TestOutsideGitAProjectHasItsSourcesSent(t *testing.T) {
+	for project, want := range map[string]string{
+		"pyproject.toml": "flat one.py pyproject.toml src tests", "tests/pyproject.toml": "flat one.py tests", "data/pyproject.toml": "",
+	} {
+		t.Chdir(tree(t, map[string]string{
+			project: "[project]\n", "tests/unit/test_a.py": pytestFile, "src/lib/a.py": "", "flat/__init__.py": "", "one.py": "",
+			"data/big": "", "env/lib/b.py": "", "notes.txt": "",
+		}))
+		p := must.Get(Find(Ask{Words: []string{"tests/unit/test_a.py"}}))(t)
+		if got := strings.Join(p.Beside, " "); got != want {
+			t.Errorf("with %s: %q, want %q", project, got, want)
 		}
 	}
 }
@@ -223,9 +240,12 @@ func TestAnEggInfoCountsWhereTheCommandIsTyped(t *testing.T) {
 func TestANamedPipeIsNotWaitedFor(t *testing.T) {
 	t.Parallel()
 	dir := tree(t, map[string]string{"test_a.py": pytestFile})
-	must.Do(t, syscall.Mkfifo(filepath.Join(dir, "test_0.py"), 0o600))
-	if p, err := Find(Ask{Words: []string{dir}}); err != nil || p.Framework != suiterun.Pytest {
-		t.Errorf("%s, %v", p.Framework, err)
+	for _, name := range []string{"test_0.py", "setup.py", "go.mod"} {
+		must.Do(t, syscall.Mkfifo(filepath.Join(dir, name), 0o600))
+	}
+	p, err := Find(Ask{Words: []string{dir}})
+	if err != nil || p.Framework != suiterun.Pytest || len(p.Project(t.Context()).Sources) > 0 || p.Imports()("a") != "a" {
+		t.Errorf("%+v, %v", p, err)
 	}
 }
 
