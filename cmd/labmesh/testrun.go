@@ -79,6 +79,9 @@ func (r *testRun) noteDifferences() {
 	if name := p.DataAmong(r.f.ship.leftOut); name != "" && len(tests) == 0 {
 		a.note("labmesh: tests that are made from files may be missing: %s", r.f.ship.bring(name))
 	}
+	if name := p.Unsent(); name != "" && p.Framework != suiterun.Go {
+		a.note("labmesh: this is no git work tree, so %s and the like stay here, with tests that are made from them: --bundle %s sends all", printable(name), printable(shellWord(p.Root)))
+	}
 	if name := p.ConfigAbove(); name != "" {
 		a.note("labmesh: not all tests run as they do here: %s sets pytest up, and is above what is sent: --bundle names a directory that holds both", name)
 	}

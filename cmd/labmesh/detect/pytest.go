@@ -10,8 +10,11 @@ import (
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
 
-// pytestConfigs are the files that set pytest up, in the order in which it looks for them, each with what it must hold to count.
-var pytestConfigs = []struct{ name, sign string }{
+// pytestConfig is a file that sets pytest up, with what it must hold to count.
+type pytestConfig struct{ name, sign string }
+
+// pytestConfigs are in the order in which pytest looks for them.
+var pytestConfigs = []pytestConfig{
 	{"pytest.toml", ""}, {".pytest.toml", ""}, {"pytest.ini", ""}, {".pytest.ini", ""},
 	{"pyproject.toml", "[tool.pytest"}, {"tox.ini", "[pytest]"}, {"setup.cfg", "[tool:pytest]"}, {"conftest.py", ""},
 }

@@ -176,6 +176,7 @@ func TestWhereAProjectHasItsPackages(t *testing.T) {
 func TestOutsideGitAProjectHasItsSourcesSent(t *testing.T) {
 	for project, want := range map[string]string{
 		"pyproject.toml": "flat one.py pyproject.toml src tests", "tests/pyproject.toml": "flat one.py tests", "data/pyproject.toml": "",
+		"pytest.ini": "flat one.py pytest.ini tests",
 	} {
 		t.Chdir(tree(t, map[string]string{
 			project: "[project]\n", "tests/unit/test_a.py": pytestFile, "src/lib/a.py": "", "flat/__init__.py": "", "one.py": "",
@@ -184,6 +185,17 @@ func TestOutsideGitAProjectHasItsSourcesSent(t *testing.T) {
 		p := must.Get(Find(Ask{Words: []string{"tests/unit/test_a.py"}}))(t)
 		if got := strings.Join(p.Beside, " "); got != want {
 			t.Errorf("with %s: %q, want %q", project, got, want)
+		}
+	}
+}
+
+// TestOutsideGitWhatStaysHereIsNamed: a suite that makes a test of each file passes without them.
+func TestOutsideGitWhatStaysHereIsNamed(t *testing.T) {
+	t.Chdir(tree(t, map[string]string{"tests/test_a.py": pytestFile, "tests/data/a": "", "examples/b": "", ".hidden": "", "__pycache__/c": ""}))
+	for words, want := range map[string]string{"tests/test_a.py": "tests/data", "tests": "examples", "tests examples": "", "tests tests/test_a.py examples": "", ".": ""} {
+		p := must.Get(Find(Ask{Words: strings.Fields(words), Framework: "pytest"}))(t)
+		if got := p.Unsent(); got != want {
+			t.Errorf("%s: %q, want %q", words, got, want)
 		}
 	}
 }
