@@ -29,6 +29,7 @@ var (
 	missingSign = regexp.MustCompile(`(?i)no such file|not found|(cannot|can't|could not|couldn't|unable to) (find|open|import|load|read|resolve|detect version)|(does not|doesn't) exist|no module named|ENOENT|no required module|is not in std|not a git repository|there is no `)
 	importName  = regexp.MustCompile(`cannot import name '(\w+)' from '([\w.]+)'`)
 	versionSign = regexp.MustCompile(`(?i)unable to detect version|setuptools[-_]scm`)
+	quotedEnd   = regexp.MustCompile(`(\\r)?\\n`) // of a line, in what a test quotes of the output of a program
 )
 
 // noteMissing says which files that a failure speaks of are here and were not
@@ -99,6 +100,7 @@ func missingWords(texts []string) (words []string) {
 			if versionSign.MatchString(line) {
 				words = append(words, ".git")
 			}
+			line = quotedEnd.ReplaceAllString(line, " ")
 			words = append(words, strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune(" \t\r\n'\"`()[]<>{},;:=|‘’“”", r) })...)
 		}
 	}

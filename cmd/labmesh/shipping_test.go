@@ -48,6 +48,7 @@ func TestFailuresNameWhatStayedHere(t *testing.T) {
 		"open /var/lib/labmesh/work/a-1/conf/local.yaml: no such file or directory":                                  "conf/local.yaml is here and was not sent: --include conf/local.yaml",
 		"Error: Cannot find module '/tmp/w/build/gen/api.js'\nRequire stack:\n- /tmp/w/index.js":                     "build/gen/api.js is here and was not sent: --include build/gen/api.js",
 		"ls: cannot access 'build': No such file or directory":                                                       "build is here and was not sent: --include build",
+		`(128, b'fatal: not a git repository (or any of the parent directories): .git\n')`:                           ".git is here and was not sent: --include .git",
 		"fatal: not a git repository (or any of the parent directories): .git":                                       ".git is here and was not sent: --include .git",
 		"LookupError: setuptools-scm was unable to detect version for /tmp/w.":                                       ".git is here and was not sent: --include .git",
 		"connect agent.sock: no such file or directory":                                                              "agent.sock is here and could not be sent: it is a socket",
