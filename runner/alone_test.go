@@ -41,7 +41,7 @@ else:
     r = program.result
     for how, list in ("failed", r.failures), ("error", r.errors), ("skipped", r.skipped), ("xfailed", r.expectedFailures):
         for test, _ in list:
-            say(getattr(test, "test_case", test).id(), how)
+            say((test.test_case if isinstance(test, unittest.case._SubTest) else test).id(), how)
     for test in r.unexpectedSuccesses:
         say(test.id(), "failed")
     code = 0 if r.wasSuccessful() else 1
@@ -238,6 +238,7 @@ class Case(unittest.TestCase):
     def test_after(self): pass
     def test_fails_and_after(self): self.fail()
     def test_skips(self): raise unittest.SkipTest("within")
+    def test_case(self): pass  # as a subtest calls its test
     def test_skips_and_after(self): self.skipTest("within")
     def test_cleanup(self): self.addCleanup(self.fail)
     @unittest.expectedFailure

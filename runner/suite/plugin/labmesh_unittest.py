@@ -239,7 +239,7 @@ class Result(unittest.TextTestResult):
 
     def addSkip(self, test, reason):
         super().addSkip(test, reason)
-        if hasattr(test, "test_case"):  # a subtest: the test goes on
+        if isinstance(test, unittest.case._SubTest):  # the test goes on
             entry = self.ended[self.open]
             entry[0] = max(entry[0], "skipped", key=RANKS.index)
             entry[1].append("%s: %s" % (test._subDescription(), reason))
