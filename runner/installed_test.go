@@ -17,6 +17,11 @@ class Case(unittest.TestCase):
         ran = subprocess.run(["my-tool", "a b"], stdout=subprocess.PIPE, cwd="/", env={"PATH": os.environ["PATH"], "PYTHONDONTWRITEBYTECODE": "1"})
         self.assertEqual((ran.returncode, ran.stdout), (3, b"1.2+g3 a b\n"))
         self.assertEqual([subprocess.check_output(name, env=dict(os.environ, PYTHONDONTWRITEBYTECODE="1")) for name in ("in-python", "in-sh")], [b"__main__ True\n", b"sh\n"])
+    def test_children(self):
+        code = "import importlib.metadata as m, lab.tools, my_tool, os, sys; print(m.version('my.tool'), sys.prefix, os.environ.get('PYTHONPATH'))"
+        for python, env in ([sys.executable], {}), (["python3"], dict(os.environ, PYTHONPATH=".")), ([sys.executable, "-u", "-I"], {"PYTHONPATH": os.environ["PYTHONPATH"]}):
+            said = subprocess.check_output(python + ["-Bc", code], env=env, cwd="/", text=True)
+            self.assertEqual(said, "1.2+g3 %s %s\n" % (sys.prefix, env.get("PYTHONPATH")))
     def test_plugin(self):
         self.assertEqual("my_plugin" in sys.modules, "pytest" in sys.modules)
 `
@@ -38,7 +43,7 @@ func TestAProjectIsInstalledAsAtHome(t *testing.T) {
 	for _, f := range []suite.Framework{suite.Pytest, suite.Unittest} {
 		a := b.attempt(t, tree, suite.Config{Framework: f, Paths: ids("."), Share: &suite.Share{Parts: 1}})
 		a.Task.Spec.Env = map[string]string{"PYTHONPATH": "src", "MESH_TEST_INSTALLED": installed}
-		if c := b.run(t, a); c.result.Passed != 3 {
+		if c := b.run(t, a); c.result.Passed != 4 {
 			t.Errorf("%s:\n%s%+v", f, c.verdicts(), c.cases)
 		}
 	}

@@ -1,14 +1,17 @@
 """Gives tests what the installation of their project adds to its sources at home: a version, entry points, scripts, and names of packages."""
 import contextlib
+import itertools
 import json
 import os
 import re
 import sys
+from functools import wraps
 
 from labmesh_events import here
 
 SECTION = re.compile(r"^\[(?:console|gui)_scripts\].*((?:\n(?!\[).*)*)", re.MULTILINE)
 SCRIPT = re.compile(r"^(\w[\w.+-]*)[ \t]*=[ \t]*([\w.]+)[ \t]*:[ \t]*(\w+)([\w.]*)", re.MULTILINE)
+ISOLATES = re.compile(r"-[bBdiOPqsuv]*[EI]")  # an option by which Python passes over PYTHONPATH
 
 # It begins as a shell script, since the path of an interpreter may be too long for the first line, or have a blank.
 # Like one that pip has made, it finds the project whatever environment a test gives it.
@@ -26,6 +29,9 @@ SOURCE = """with open(%a, "rb") as _source:
     _code = compile(_source.read(), __file__, "exec")
 exec(_code)
 """
+# A line of a .pth file. It has an interpreter that starts in a virtual environment be the worker's own, with the project.
+OVERLAY = ("import site, sys; sys.prefix, sys.exec_prefix = %a; sys.path += [at for at in %a if at not in sys.path]; "
+           "[site.addsitedir(at) for at in ([] if sys.flags.no_user_site else %a) + %a]\n")
 
 
 def normal(name: str) -> str:
@@ -67,6 +73,46 @@ def put_first(variable: str, directory: str) -> None:
     os.environ[variable] = os.pathsep.join(filter(None, (directory, os.environ.get(variable))))
 
 
+def overlay(root: str, path: list) -> str:
+    """Makes an interpreter that is this one, and finds what is in the directories of path whatever its environment."""
+    import site
+
+    python = os.path.join(root, "bin", "python3")
+    write(os.path.join(root, "pyvenv.cfg"), os.fsencode("home = %s\ninclude-system-site-packages = false\n" % os.path.dirname(os.path.realpath(sys.executable))))
+    user, system = ([at for at in dirs if at in sys.path] for dirs in ([site.USER_SITE], site.getsitepackages()))
+    write(os.path.join(site.getsitepackages([root])[0], "project.pth"), (OVERLAY % ((sys.prefix, sys.exec_prefix), path, user, system)).encode())
+    os.makedirs(os.path.dirname(python), exist_ok=True)
+    with contextlib.suppress(FileExistsError):  # an interpreter before has made it
+        os.symlink(sys.executable, python)
+    return python
+
+
+def keep_in_children(python: str, path: str) -> None:
+    """Has subprocess start python in place of this interpreter where that would not get this PYTHONPATH."""
+    import subprocess
+
+    plain, own = subprocess.Popen._execute_child, sys.executable
+
+    def loses(args: list, env: "dict | None") -> bool:
+        program = os.fsdecode(args[0])
+        if program in ("python", "python3"):
+            program = next(at for at in (os.path.join(at, program) for at in os.get_exec_path(env)) if os.path.exists(at))
+        if os.path.dirname(program) != os.path.dirname(own) or not os.path.samefile(program, own):
+            return False
+        options = itertools.takewhile(lambda arg: arg.startswith("-") and arg not in ("-c", "-m"), map(os.fsdecode, args[1:]))
+        return any(map(ISOLATES.match, options)) or path not in os.fsdecode((os.environ if env is None else env).get("PYTHONPATH", ""))
+
+    @wraps(plain)
+    def execute(self: object, args: object, executable: object, *rest: object) -> None:
+        __tracebackhide__ = True
+        with contextlib.suppress(Exception):  # subprocess says what is wrong with them
+            if isinstance(args, (list, tuple)) and executable is None and loses(args, rest[4]):
+                args = [python, *args[1:]]
+        plain(self, args, executable, *rest)
+
+    subprocess.Popen._execute_child = execute
+
+
 def install(plan: dict) -> None:
     """Installs what this machine lacks of the project, for this interpreter and what it starts. cmd/labmesh/detect finds that."""
     site = os.path.join(os.path.dirname(plan["events"]), "installed")
@@ -78,7 +124,8 @@ def install(plan: dict) -> None:
         with contextlib.suppress(FileExistsError):  # an interpreter before has made it
             os.symlink(os.path.join(here, source), link)
     lacking = [d for d in given.get("distributions", ()) if not is_installed(d["name"], d["version"])]
-    path = [site, *filter(None, os.environ.get("PYTHONPATH", "").split(os.pathsep)), here]
+    sources = [at for at in os.environ.get("PYTHONPATH", "").split(os.pathsep) if at]
+    path = [site, *sources, here]
     for d in lacking:
         info = os.path.join(site, "%s-%s.dist-info" % (normal(d["name"]), os.path.basename(d["version"])))
         write(os.path.join(info, "METADATA"), d["metadata"].encode())
@@ -89,3 +136,5 @@ def install(plan: dict) -> None:
         sys.path.insert(1, site)
         put_first("PYTHONPATH", site)
         put_first("PATH", os.path.join(site, "bin"))
+    if given:
+        keep_in_children(overlay(site + ".env", [site, *(sources or [here])]), os.environ.get("PYTHONPATH", ""))
