@@ -23,7 +23,7 @@ def test_one(): "A customer logs in"
 def test_two():
     "queries/orders.sql::total"
     assert 1 == 2
-@pytest.mark.parametrize("path", [os.getcwd(), os.path.abspath("a.txt")])
+@pytest.mark.parametrize("path", [os.getcwd(), os.path.abspath("a.txt"), os.path.abspath("../b"), os.environ["TMPDIR"] + "/c"])
 def test_paths(path): pass
 `}
 	c := b.run(t, b.attempt(t, tree, suite.Config{Framework: suite.Pytest, Collect: true, Paths: []string{"sub"}}))
@@ -31,11 +31,11 @@ def test_paths(path): pass
 	for _, l := range c.collected {
 		all = append(all, l.ID)
 	}
-	if got, want := strings.Join(all, ", "), "A customer logs in, queries/orders.sql::total, sub/test_d.py::test_paths[.], sub/test_d.py::test_paths[a.txt]"; got != want {
+	if got, want := strings.Join(all, ", "), "A customer logs in, queries/orders.sql::total, sub/test_d.py::test_paths[.], sub/test_d.py::test_paths[a.txt], sub/test_d.py::test_paths[../b], sub/test_d.py::test_paths[$TMPDIR/c]"; got != want {
 		t.Fatalf("collected %s\nwant %s", got, want)
 	}
 	c = b.run(t, b.attempt(t, tree, suite.Config{Framework: suite.Pytest, Paths: []string{"sub"}, Cases: all}))
-	if r := c.result; r.Passed != 3 || r.Failed != 1 || r.Errors != 0 {
+	if r := c.result; r.Passed != 5 || r.Failed != 1 || r.Errors != 0 {
 		t.Errorf("%s%+v", c.verdicts(), r)
 	}
 }

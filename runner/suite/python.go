@@ -38,6 +38,7 @@ type plan struct {
 	Quarantine []string `json:"quarantine,omitempty"`
 	HashSeed   string   `json:"hash_seed,omitempty"`
 	Repository string   `json:"repository,omitempty"` // by which tests import a root that is a package
+	Temp       string   `json:"temp"`                 // the TMPDIR of the attempt
 	Events     string   `json:"events"`               // files for what it writes
 	Stack      string   `json:"stack"`
 	Cache      string   `json:"cache"`
@@ -191,7 +192,7 @@ func (c *pyChunk) writePlan(n int, p plan) (plan, error) {
 	p.Events, p.Stack, p.Cache = c.file("events."+number), c.file("stack."+number), filepath.Join(c.a.Tmp(), "pytest_cache")
 	p.Coverage, p.HashSeed = c.file(pyCoverOf+number), c.hashSeed()
 	p.Compiled, p.Released, p.Listed = c.file(compiledName), c.file(releasedName), c.file(listedName)
-	p.Repository = c.a.Task.Spec.Labels["repository"]
+	p.Repository, p.Temp = c.a.Task.Spec.Labels["repository"], c.a.TMPDIR()
 	if n > 0 {
 		p.Before = c.work.written
 	}

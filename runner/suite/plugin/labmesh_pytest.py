@@ -465,8 +465,9 @@ def tear_down_for(session, real):
 def settle_names(items, plugin, File):
     """Gives tests ids that are the same wherever they run, also with parameters that are paths, and tells those apart to which
     a collector of the suite's own gives the same name."""
-    here, ids, names = plugin.helpers.here, {}, {}
-    spellings = {here, here.encode("unicode_escape").decode()}  # pytest escapes parameters
+    ids, names = {}, {}
+    places = [(spelling, word) for at, word in places_of(plugin.plan, plugin.helpers.here)
+              for spelling in {at, at.encode("unicode_escape").decode()}]  # pytest escapes parameters
     seen = set()
     for at, item in enumerate(items):
         if id(item) in seen:  # each run of it has a verdict
@@ -476,10 +477,16 @@ def settle_names(items, plugin, File):
         seen.add(id(item))
     for item in items:
         name = plugin.name_of(item.nodeid, item.getparent(File))
-        for root in spellings:
-            name = name.replace(root + "/", "").replace(root, ".")
+        for at, word in places:
+            name = name.replace(at + "/", "" if word == "." else word + "/").replace(at, word)
         item._nodeid = only(item.nodeid, names)
         plugin.ids[item.nodeid] = only(name, ids)
+
+
+def places_of(plan: dict, here: str) -> "list[tuple[str, str]]":
+    """The directories that are others in each run, and what ids call them. Each comes before those that hold it."""
+    above = [(os.path.normpath(os.path.join(here, up)), up) for up in ("..", "../..")]
+    return [(here, "."), (plan["temp"], "$TMPDIR")] + above
 
 
 def only(name, seen):
