@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/labmesh/labmesh/content/pack"
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
 
@@ -35,6 +36,9 @@ var sourceSigns = []*regexp.Regexp{
 	regexp.MustCompile(`(?m)^\s*packages\s*=\s*\[\s*["']([^"'/]+)/[^"']+["']`),                    // hatch
 	regexp.MustCompile(`(?m)^\s*sources\s*=\s*\[\s*["']([^"']+)["']`),
 }
+
+// versionFile is how setuptools-scm, hatch-vcs and pdm are told where to write the version. No other ignored file is to be sent by it.
+var versionFile = regexp.MustCompile(`\b(?:write_to|version[-_]file)["']?\s*[:=]\s*["']((?:[^"'\n]*/)?_*(?:scm_)?(?:version|about)_*\.py)["']`)
 
 // packaged is in the files of a project that can be installed.
 var packaged = regexp.MustCompile(`(?m)^\[(project|build-system|tool\.poetry|tool\.flit\.metadata|metadata|options)\]|setup\(`)
@@ -151,28 +155,58 @@ func pythonFinds(ctx context.Context) (dirs []string, packages map[string]string
 	return dirs, packages
 }
 
+// projectOf is the directory of the project around a path below root, and what its files say; "" where there is none.
+func projectOf(root, below string) (dir string, texts [][]byte) {
+	for at := path.Clean(below); ; at = path.Dir(at) {
+		dir = filepath.Join(root, filepath.FromSlash(at))
+		for _, name := range projectFiles {
+			if text := head(filepath.Join(dir, name)); packaged.Match(text) {
+				texts = append(texts, text)
+			}
+		}
+		if len(texts) > 0 {
+			return dir, texts
+		}
+		if at == "." || at == "/" {
+			return "", nil
+		}
+	}
+}
+
+// named are the paths that the files of the project in dir have where one of the signs is.
+func named(dir string, texts [][]byte, signs ...*regexp.Regexp) (paths []string) {
+	for _, text := range texts {
+		for _, sign := range signs {
+			for _, m := range sign.FindAllSubmatch(text, -1) {
+				paths = append(paths, filepath.Join(dir, filepath.FromSlash(string(m[1]))))
+			}
+		}
+	}
+	return paths
+}
+
 // sourcesOf are the directories that hold the packages of the project around a path below root, as its files say.
 // Found is whether there is such a project.
 func sourcesOf(root, below string) (dirs []string, found bool) {
-	for at := path.Clean(below); ; at = path.Dir(at) {
-		dir := filepath.Join(root, filepath.FromSlash(at))
-		for _, name := range projectFiles {
-			text := head(filepath.Join(dir, name))
-			if !packaged.Match(text) {
-				continue
-			}
-			found = true
-			for _, sign := range sourceSigns {
-				for _, m := range sign.FindAllSubmatch(text, -1) {
-					dirs = append(dirs, filepath.Join(dir, filepath.FromSlash(string(m[1]))))
-				}
-			}
-		}
-		if _, err := os.Stat(filepath.Join(dir, "src", "__init__.py")); found && err != nil {
-			dirs = append(dirs, filepath.Join(dir, "src")) // where all tools look that are not told otherwise
-		}
-		if found || at == "." || at == "/" {
-			return dirs, found
+	dir, texts := projectOf(root, below)
+	if dir == "" {
+		return nil, false
+	}
+	dirs = named(dir, texts, sourceSigns...)
+	if !holds(filepath.Join(dir, "src", "__init__.py"), "") {
+		dirs = append(dirs, filepath.Join(dir, "src")) // where all tools look that are not told otherwise
+	}
+	return dirs, true
+}
+
+// askForVersion has the module go along to which an installation has written the version of the project around a path.
+// Git ignores it, and most packages cannot be imported without it.
+func (p *Suite) askForVersion(below string) {
+	dir, texts := projectOf(p.Root, below)
+	for _, file := range named(dir, texts, versionFile) {
+		rel, err := filepath.Rel(p.Root, file)
+		if rule := "!/" + pack.Literal(filepath.ToSlash(rel)); err == nil && filepath.IsLocal(rel) && holds(file, "") && !slices.Contains(p.Asked, rule) {
+			p.Asked = append(p.Asked, rule)
 		}
 	}
 }

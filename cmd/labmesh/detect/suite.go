@@ -136,6 +136,7 @@ func (p *Suite) address(targets []target, keyword string) error {
 		case p.Framework != suiterun.Go:
 			p.Paths = append(p.Paths, rel+t.node)
 			p.Counted += pythonTests(t)
+			p.askForVersion(rel)
 		case t.imported && !t.all && t.node == "":
 			p.Paths = append(p.Paths, GoPattern(rel)+"::")
 		case t.dir && t.node == "" && t.all:

@@ -200,6 +200,26 @@ func TestOutsideGitWhatStaysHereIsNamed(t *testing.T) {
 	}
 }
 
+func TestTheVersionThatAnInstallationWroteGoesAlong(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]string{
+		"[tool.setuptools_scm]\nwrite_to = \"a/_version.py\"":  "!/p/a/_version.py",
+		"build.hooks.vcs.version-file = 'a/_version.py'":       "!/p/a/_version.py",
+		"setup(use_scm_version={'write_to': 'a/_version.py'})": "!/p/a/_version.py",
+		"version_file = 'a/version.py'":                        "", // it is not installed
+		"version_file = 'a/keys.py'":                           "",
+		"version_file = '../../version.py'":                    "",
+	} {
+		dir := tree(t, map[string]string{
+			"version.py": "", "r/.git/HEAD": "", "r/p/pyproject.toml": "[project]\n" + text, "r/p/a/_version.py": "", "r/p/a/keys.py": "", "r/p/test_a.py": pytestFile,
+		})
+		p := must.Get(Find(Ask{Words: []string{filepath.Join(dir, "r/p/test_a.py")}}))(t)
+		if got := strings.Join(p.Asked[1:], " "); got != want {
+			t.Errorf("%s: %q, want %q", text, got, want)
+		}
+	}
+}
+
 // TestSourcesDoNotHideWhatWasBuiltOfThem: tests of a compiled module would fail, or not be collected at all.
 func TestSourcesDoNotHideWhatWasBuiltOfThem(t *testing.T) {
 	site := filepath.Join(tree(t, map[string]string{"site-packages/fast/sub/_c.abi3.so": "", "site-packages/pure/__init__.py": ""}), "site-packages")
