@@ -107,3 +107,24 @@ func raisedAt(message string) string {
 	}
 	return ""
 }
+
+// Parted is the first test that failed in another task than a test before it in its file ran in; nil where there is none.
+// It may need what that one leaves behind.
+func Parted(results []Result) *Result {
+	tasks, several := map[string]labmesh.TaskID{}, map[string]bool{}
+	for i := range results {
+		r := &results[i]
+		if len(r.Runs) == 0 {
+			continue
+		}
+		task, file := r.Runs[0].Task, r.Case.File
+		if before, ran := tasks[file]; ran && before != task {
+			several[file] = true
+		}
+		tasks[file] = task
+		if several[file] && r.Bad() && (r.Verdict == labmesh.TestFailed || r.Verdict == labmesh.TestError) {
+			return r
+		}
+	}
+	return nil
+}

@@ -90,3 +90,26 @@ func TestJUnitHasTheNamesOfTheFramework(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailureAfterTheFileWasPartedIsFound(t *testing.T) {
+	t.Parallel()
+	for ran, want := range map[string]string{ // each test: its file, its task, and whether it passed
+		"a1+ a2+ a2- a2-": "2", "a1+ a2+ a1-": "2", "a1+ a1- a2+": "", "a1+ b2-": "", "a1- a2+": "",
+	} {
+		var results []suite.Result
+		for i, test := range strings.Fields(ran) {
+			r := suite.Result{Case: suite.Case{ID: fmt.Sprint(i), File: test[:1]}, Verdict: labmesh.TestPassed, Runs: []suite.Run{{Source: suite.Source{Task: labmesh.TaskID(test[1:2])}}}}
+			if test[2] == '-' {
+				r.Verdict = labmesh.TestFailed
+			}
+			results = append(results, r)
+		}
+		got := ""
+		if r := suite.Parted(results); r != nil {
+			got = r.Case.ID
+		}
+		if got != want {
+			t.Errorf("%s: %q, want %q", ran, got, want)
+		}
+	}
+}

@@ -38,6 +38,7 @@ func (r *testRun) report(rep *suiterun.Report, files []brought, covered *goCover
 	bad := suite.Faults(rep.Results, (*suite.Result).Bad)
 	broken := suite.Uncollected(rep.Errors)
 	page.details(bad)
+	page.parted()
 	page.uncollected(slices.DeleteFunc(slices.Clone(broken), func(f suite.Fault) bool { // it is there already
 		return f.Reason != "" && slices.ContainsFunc(bad, func(other suite.Fault) bool { return other.Reason == f.Reason })
 	}))
@@ -119,6 +120,13 @@ func (p *page) details(faults []suite.Fault) {
 func (p *page) hint(message string) {
 	for _, line := range p.hints.of(message) {
 		p.line(p.a.paint(p.a.out, yellow, "hint: ") + line)
+	}
+}
+
+// parted says what helps where tests of Python build on one another.
+func (p *page) parted() {
+	if r := suite.Parted(p.rep.Results); r != nil && (p.rep.Framework == suiterun.Pytest || p.rep.Framework == suiterun.Unittest) {
+		p.line(p.a.paint(p.a.out, yellow, "hint: ") + "other interpreters ran tests that are before " + printable(r.Case.ID) + " in its file. If it needs them: --together file")
 	}
 }
 
