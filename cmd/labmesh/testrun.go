@@ -79,6 +79,9 @@ func (r *testRun) noteDifferences() {
 	if name := p.DataAmong(r.f.ship.leftOut); name != "" && len(tests) == 0 {
 		a.note("labmesh: tests that are made from files may be missing: %s", r.f.ship.bring(name))
 	}
+	if name := p.CompiledAmong(r.f.ship.leftOut); name != "" {
+		a.note("labmesh: tests run without the compiled modules of the project: %s, or '*.so' for all, on workers with the same Python", r.f.ship.bring(name))
+	}
 	if name := p.Unsent(); name != "" && p.Framework != suiterun.Go {
 		a.note("labmesh: this is no git work tree, so %s and the like stay here, with tests that are made from them: --bundle %s sends all", printable(name), printable(shellWord(p.Root)))
 	}
