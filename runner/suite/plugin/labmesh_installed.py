@@ -29,9 +29,14 @@ SOURCE = """with open(%a, "rb") as _source:
     _code = compile(_source.read(), __file__, "exec")
 exec(_code)
 """
-# A line of a .pth file. It has an interpreter that starts in a virtual environment be the worker's own, with the project.
-OVERLAY = ("import site, sys; sys.prefix, sys.exec_prefix = %a; sys.path += [at for at in %a if at not in sys.path]; "
-           "[site.addsitedir(at) for at in ([] if sys.flags.no_user_site else %a) + %a]\n")
+# A .pth file imports it. It has an interpreter that starts in a virtual environment be the worker's own, with the project.
+OVERLAY = """import site, sys
+sys.prefix, sys.exec_prefix = %a
+sys.path += [at for at in %a if at not in sys.path]
+for at in ([] if sys.flags.no_user_site else %a) + %a:
+    site.addsitedir(at)
+site.addsitepackages = lambda known, *_: known  # else it adds those of the prefix once more
+"""
 
 
 def normal(name: str) -> str:
@@ -80,7 +85,9 @@ def overlay(root: str, path: list) -> str:
     python = os.path.join(root, "bin", "python3")
     write(os.path.join(root, "pyvenv.cfg"), os.fsencode("home = %s\ninclude-system-site-packages = false\n" % os.path.dirname(os.path.realpath(sys.executable))))
     user, system = ([at for at in dirs if at in sys.path] for dirs in ([site.USER_SITE], site.getsitepackages()))
-    write(os.path.join(site.getsitepackages([root])[0], "project.pth"), (OVERLAY % ((sys.prefix, sys.exec_prefix), path, user, system)).encode())
+    packages = site.getsitepackages([root])[0]
+    write(os.path.join(packages, "_labmesh_project.py"), (OVERLAY % ((sys.prefix, sys.exec_prefix), path, user, system)).encode())
+    write(os.path.join(packages, "project.pth"), b"import _labmesh_project\n")
     os.makedirs(os.path.dirname(python), exist_ok=True)
     with contextlib.suppress(FileExistsError):  # an interpreter before has made it
         os.symlink(sys.executable, python)
