@@ -20,9 +20,13 @@ var (
 	bareTest     = regexp.MustCompile(`(?m)^(async )?def test_\w*\(\s*\)`)
 )
 
+// makesSuite is a function test_suite that makes a suite of unittest, as setuptools and Zope once asked for. It is no test.
+var makesSuite = regexp.MustCompile(`(?m)^def test_suite\(\):.*\n([ \t]+.*\n|[ \t\r]*\n)*?[ \t]+.*(TestSuite|makeSuite|loadTestsFrom|findTestCases)`)
+
 // looksLikePytest reports whether a Python file has tests that unittest would not see.
 func looksLikePytest(path string) bool {
 	text, name, dir := bytes.TrimPrefix(head(path), []byte("\ufeff")), filepath.Base(path), filepath.Dir(path)
+	text = makesSuite.ReplaceAll(text, nil)
 	switch {
 	case name == "conftest.py" || pytestSign.Match(text) || pytestClass.Match(text):
 		return true

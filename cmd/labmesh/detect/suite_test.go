@@ -42,6 +42,8 @@ func TestNoTestIsLeftToAFrameworkThatDoesNotSeeIt(t *testing.T) {
 		"if True:\n    def test_c(tmp_path): pass\n":                                                   "pytest",
 		"def make(n): return lambda: None\ntest_0 = make(0)\n":                                         "pytest",
 		"from base import Base\nclass TestB(Base):\n    pass\n":                                        "pytest",
+		"import unittest\ndef test_suite():\n    s = 1\n\n    return unittest.TestSuite([s])\n":        "unittest",
+		"import unittest\ndef test_suite():\n    assert 1\ndef other(): unittest.TestSuite()\n":        "pytest",
 		"from cases import Case\nclass TestB(Case):\n    def test_c(self): pass\n":                     "unittest",
 		"import unittest\nif True:\n    class B(unittest.TestCase):\n        def test_c(self): pass\n": "unittest",
 		"from django.test import TestCase\nclass TestB(TestCase):\n    def test_c(self): pass\n":       "unittest",
