@@ -38,15 +38,20 @@ type plan struct {
 	Quarantine []string `json:"quarantine,omitempty"`
 	HashSeed   string   `json:"hash_seed,omitempty"`
 	Repository string   `json:"repository,omitempty"` // by which tests import a root that is a package
-	Temp       string   `json:"temp"`                 // the TMPDIR of the attempt
-	Events     string   `json:"events"`               // files for what it writes
-	Stack      string   `json:"stack"`
-	Cache      string   `json:"cache"`
-	Coverage   string   `json:"coverage"`
-	Compiled   string   `json:"compiled"`        // directory of compiled modules
-	Released   string   `json:"released"`        // file of the cases that were given back, or taken on
-	Before     int64    `json:"released_before"` // bytes of it that Cases rest on
-	Listed     string   `json:"listed"`          // file for the ids of the whole suite, of which a share is run
+	planFiles
+}
+
+// planFiles are the places of an interpreter on this machine.
+type planFiles struct {
+	Temp     string `json:"temp"`   // the TMPDIR of the attempt
+	Events   string `json:"events"` // files for what it writes
+	Stack    string `json:"stack"`
+	Cache    string `json:"cache"`
+	Coverage string `json:"coverage"`
+	Compiled string `json:"compiled"`        // directory of compiled modules
+	Released string `json:"released"`        // file of the cases that were given back, or taken on
+	Before   int64  `json:"released_before"` // bytes of it that Cases rest on
+	Listed   string `json:"listed"`          // file for the ids of the whole suite, of which a share is run
 }
 
 type places = map[string]labmesh.CasePlace
