@@ -9,6 +9,10 @@ from functools import wraps
 
 from labmesh_events import here
 
+TYPE_CHECKING = False  # unittest starts sooner without typing
+if TYPE_CHECKING:
+    from typing import Any
+
 SECTION = re.compile(r"^\[(?:console|gui)_scripts\].*((?:\n(?!\[).*)*)", re.MULTILINE)
 SCRIPT = re.compile(r"^(\w[\w.+-]*)[ \t]*=[ \t]*([\w.]+)[ \t]*:[ \t]*(\w+)([\w.]*)", re.MULTILINE)
 ISOLATES = re.compile(r"-[bBdiOPqsuv]*[EI]")  # an option by which Python passes over PYTHONPATH
@@ -98,9 +102,10 @@ def keep_in_children(python: str, path: str) -> None:
     """Has subprocess start python in place of this interpreter where that would not get this PYTHONPATH."""
     import subprocess
 
-    plain, own = subprocess.Popen._execute_child, sys.executable
+    popen: Any = subprocess.Popen  # its inner parts have no types
+    plain, own = popen._execute_child, sys.executable
 
-    def loses(args: list, env: "dict | None") -> bool:
+    def loses(args: "list | tuple", env: "dict | None") -> bool:
         program = os.fsdecode(args[0])
         if program in ("python", "python3"):
             program = next(at for at in (os.path.join(at, program) for at in os.get_exec_path(env)) if os.path.exists(at))
@@ -110,14 +115,14 @@ def keep_in_children(python: str, path: str) -> None:
         return any(map(ISOLATES.match, options)) or path not in os.fsdecode((os.environ if env is None else env).get("PYTHONPATH", ""))
 
     @wraps(plain)
-    def execute(self: object, args: object, executable: object, *rest: object) -> None:
+    def execute(self: object, args: object, executable: object, *rest: "Any") -> None:
         __tracebackhide__ = True
         with contextlib.suppress(Exception):  # subprocess says what is wrong with them
-            if isinstance(args, (list, tuple)) and executable is None and loses(args, rest[4]):
+            if isinstance(args, (list, tuple)) and executable is None and loses(args, env=rest[4]):
                 args = [python, *args[1:]]
         plain(self, args, executable, *rest)
 
-    subprocess.Popen._execute_child = execute
+    popen._execute_child = execute
 
 
 def install(plan: dict) -> None:
@@ -144,4 +149,5 @@ def install(plan: dict) -> None:
         put_first("PYTHONPATH", site)
         put_first("PATH", os.path.join(site, "bin"))
     if given:
-        keep_in_children(overlay(site + ".env", [site, *(sources or [here])]), os.environ.get("PYTHONPATH", ""))
+        with contextlib.suppress(AttributeError, ImportError):  # the suite has a module of its own in place of one that subprocess needs
+            keep_in_children(overlay(site + ".env", [site, *(sources or [here])]), os.environ.get("PYTHONPATH", ""))
