@@ -1,6 +1,5 @@
 """Gives tests what the installation of their project adds to its sources at home: a version, entry points, scripts, and names of packages."""
 import contextlib
-import itertools
 import json
 import os
 import re
@@ -111,8 +110,8 @@ def keep_in_children(python: str, path: str) -> None:
             program = next(at for at in (os.path.join(at, program) for at in os.get_exec_path(env)) if os.path.exists(at))
         if os.path.dirname(program) != os.path.dirname(own) or not os.path.samefile(program, own):
             return False
-        options = itertools.takewhile(lambda arg: arg.startswith("-") and arg not in ("-c", "-m"), map(os.fsdecode, args[1:]))
-        return any(map(ISOLATES.match, options)) or path not in os.fsdecode((os.environ if env is None else env).get("PYTHONPATH", ""))
+        isolated = any(ISOLATES.match(os.fsdecode(arg)) for arg in args[1:])  # it does no harm where that is one of the program's
+        return isolated or path not in os.fsdecode((os.environ if env is None else env).get("PYTHONPATH", ""))
 
     @wraps(plain)
     def execute(self: object, args: object, executable: object, *rest: "Any") -> None:
