@@ -19,7 +19,7 @@ class Case(unittest.TestCase):
         self.assertEqual([subprocess.check_output(name, env=dict(os.environ, PYTHONDONTWRITEBYTECODE="1")) for name in ("in-python", "in-sh")], [b"__main__ True\n", b"sh\n"])
     def test_children(self):
         code = "import importlib.metadata as m, lab.tools, my_tool, os, sys; assert len(set(sys.path)) == len(sys.path); print(m.version('my.tool'), sys.prefix, os.environ.get('PYTHONPATH'))"
-        for python, env in ([sys.executable], {}), (["python3"], dict(os.environ, PYTHONPATH=".")), ([sys.executable, "-W", "error", "-uI"], {"PYTHONPATH": os.environ["PYTHONPATH"]}):
+        for python, env in ([sys.executable], {}), (["python3"], dict(os.environ, PYTHONPATH=".", PATH=os.path.dirname(sys.executable))), ([sys.executable, "-W", "error", "-uI"], {"PYTHONPATH": os.environ["PYTHONPATH"]}):
             said = subprocess.check_output(python + ["-Bc", code], env=env, cwd="/", text=True, stderr=subprocess.STDOUT)
             self.assertEqual(said, "1.2+g3 %s %s\n" % (sys.prefix, env.get("PYTHONPATH")))
     def test_plugin(self):
