@@ -159,6 +159,26 @@ func TestWhatCannotBeStarted(t *testing.T) {
 	})
 }
 
+// TestAProgramThatIsOpenForAMomentStarts, as one is that was unpacked while another thread forked.
+func TestAProgramThatIsOpenForAMomentStarts(t *testing.T) {
+	t.Parallel()
+	each(t, func(t *testing.T, h *process.Host, dir string) {
+		path := filepath.Join(dir, "program")
+		must.Do(t, os.WriteFile(path, []byte("#!/bin/sh\n"), 0o700))
+		f := must.Get(os.OpenFile(path, os.O_WRONLY, 0))(t)
+		closed := make(chan time.Time, 1)
+		time.AfterFunc(50*time.Millisecond, func() {
+			_ = f.Close() // nothing was written
+			closed <- time.Now()
+		})
+		began := time.Now()
+		_, err := h.Run(t.Context(), process.Command{Path: path, Args: []string{path}, Dir: dir, Output: output.New(dir)})
+		if open := (<-closed).Sub(began); err != nil && open < 250*time.Millisecond { // a busy machine may keep it open for too long
+			t.Errorf("%v, though it was closed after %v", err, open)
+		}
+	})
+}
+
 func TestStopEndsTheWholeTree(t *testing.T) {
 	t.Parallel()
 	each(t, func(t *testing.T, h *process.Host, dir string) {

@@ -125,8 +125,10 @@ func (p *program) spawn(c *Command, files []*os.File) (proc *os.Process, err err
 			portable.RunAs(sys, u.Credential())
 		}
 		path, args := masked(c, p.h.cfg.Umask)
-		proc, err = os.StartProcess(path, args, &os.ProcAttr{Dir: c.Dir, Env: p.environ(c), Files: files, Sys: sys})
-		return err
+		return portable.Start(func() (err error) {
+			proc, err = os.StartProcess(path, args, &os.ProcAttr{Dir: c.Dir, Env: p.environ(c), Files: files, Sys: sys})
+			return err
+		})
 	}
 	if p.place.leaf != nil {
 		err = p.place.leaf.Start(start)

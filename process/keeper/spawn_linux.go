@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/labmesh/labmesh/internal/portable"
 )
 
 // spawnFiles is how many files come with a program: the ends of its stdout and
@@ -127,7 +129,11 @@ func (k *starter) fork(s *Spawn, attr *syscall.ProcAttr) (pid int, err error) {
 		}
 	}
 	defer leave(s.V1Back)
-	if pid, err = syscall.ForkExec(s.Path, s.Args, attr); err != nil {
+	err = portable.Start(func() (err error) {
+		pid, err = syscall.ForkExec(s.Path, s.Args, attr)
+		return err
+	})
+	if err != nil {
 		return 0, err
 	}
 	if s.Nice != 0 {
