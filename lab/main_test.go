@@ -104,7 +104,7 @@ func run(t testing.TB, n *lab.Node, spec labmesh.Spec) api.TaskDetail {
 	t.Helper()
 	ids := submit(t, n, spec)
 	if err := n.Client().Wait(within(t, 30*time.Second), ids, nothing); err != nil {
-		t.Fatalf("wait for %s: %v", ids[0], err)
+		t.Fatalf("wait for %s: %v\n%s", ids[0], err, must.Get(json.Marshal(task(t, n, ids[0])))(t))
 	}
 	return task(t, n, ids[0])
 }
