@@ -30,7 +30,8 @@ type shipping struct {
 	rules    []string // of --exclude and --include, in their order; the latter begin with !
 	needs    needFlags
 
-	root    string // absolute; of the last directory that was packed
+	root    string   // absolute; of the last directory that was packed
+	paths   []string // what of it was sent; none for all
 	leftOut []string
 	refused map[string]error
 
@@ -127,6 +128,7 @@ func (s *shipping) send(ctx context.Context, a *app, c *client.Client, dir strin
 	} else if len(opts.Paths) > 0 {
 		opts.Paths = slices.Concat(opts.Paths, needed)
 	}
+	s.paths = opts.Paths
 	opts.NoIgnore, opts.Rules = s.noIgnore, append(opts.Rules, rules...)
 	opts.Unused = func(r string) { unused[r] = true }
 	opts.Refused = func(p string, why error) {

@@ -41,6 +41,7 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	if err != nil {
 		return fmt.Errorf("take %s to the mesh: %w", p.Root, err)
 	}
+	p.Ship = f.ship.paths // with what is to be installed
 	if _, told := cfg.Task.Env["PYTHONPATH"]; told {
 		project.Sources, project.Built = nil, nil
 	}

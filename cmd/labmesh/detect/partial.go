@@ -74,6 +74,9 @@ func (p *Suite) projectAround() (names []string) {
 
 // Sent lists what goes to the workers where not all of the root does.
 func (p *Suite) Sent() []string {
+	if len(p.Ship) == 0 {
+		return nil
+	}
 	apart := slices.DeleteFunc(slices.Clone(p.Ship), func(at string) bool { return slices.Contains(p.Beside, strings.Split(at, "/")[0]) })
 	return append(apart, p.Beside...)
 }
