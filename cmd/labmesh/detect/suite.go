@@ -33,7 +33,7 @@ type Suite struct {
 	Root      string   // absolute; what is in it goes to the workers
 	Ship      []string // what of it; all when there are none
 	Beside    []string // what goes along with Ship unless it is ignored, by its name in Root
-	Asked     []string // rules that take along what the command line names, also where it is ignored
+	Asked     []string // rules that take along what the command line names, and the version of its project, also where ignored
 	Paths     []string // from the root, for the collection
 	Files     []string // for a command
 	Choose    []string // arguments of the framework that choose tests
