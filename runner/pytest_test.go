@@ -436,6 +436,21 @@ func TestWhatTestsCoverIsKept(t *testing.T) {
 	}
 }
 
+// TestCoverageHasNothingToWarnOf: it takes each file that is called like its own for data, and a suite may make an error of a warning.
+func TestCoverageHasNothingToWarnOf(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	if osexec.Command("/usr/bin/python3", "-c", "import pytest, pytest_cov").Run() != nil {
+		t.Skip("no pytest-cov: apt-get install python3-pytest-cov")
+	}
+	c := runChunk(t, map[string]string{
+		"test_a.py": "import warnings\ndef test_a(): warnings.warn = lambda text, *more, **named: open('warned', 'a').write(str(text))\n",
+	}, suite.Config{Framework: suite.Pytest, Args: ids("--cov=."), Cases: ids("test_a.py::test_a")})
+	if text, err := os.ReadFile(filepath.Join(c.a.Work(), "warned")); err == nil || c.result.Passed != 1 {
+		t.Errorf("%s%s", c.verdicts(), text)
+	}
+}
+
 // BenchmarkPytestChunk runs a chunk of 1,000 tests that do nothing, and for
 // comparison has pytest alone run them.
 func BenchmarkPytestChunk(b *testing.B) {

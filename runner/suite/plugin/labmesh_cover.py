@@ -32,19 +32,24 @@ def measure_into(file: str) -> None:
     coverage.Coverage.start = begin
 
 
-def leave_reports(coverage: "CovPlugin", fail_under: "float | None", file: str) -> None:
-    """Has pytest-cov report nothing, and says what it was to report: here it knows a part of the tests."""
+def leave_reports(coverage: "CovPlugin", fail_under: "float | None") -> str:
+    """Has pytest-cov report nothing, and returns as JSON what it was to report: here it knows a part of the tests."""
     options = coverage.options
     if fail_under is None:  # else an argument says it
         fail_under = options.cov_fail_under or None  # where this directory asks for nothing, that of the submitter may
     asked = {"report": dict.fromkeys(options.cov_report) if isinstance(options.cov_report, list) else options.cov_report,
              "source": options.cov_source, "config": options.cov_config, "append": options.cov_append, "fail_under": fail_under,
              "precision": getattr(options, "cov_precision", None), "even_if_failed": not options.no_cov_on_fail}
-    with open(file + ".json", "w", encoding="utf-8") as f:
-        json.dump(asked, f)
     options.cov_report, options.cov_fail_under = {}, None
     if coverage.cov_controller is not None:
         coverage.cov_controller.cov_report = {}
+    return json.dumps(asked)
+
+
+def say_asked(asked: str, file: str) -> None:
+    """Is called when pytest-cov has combined its files: it would take this one for another, and warn that it cannot be read."""
+    with open(file + ".json", "w", encoding="utf-8") as f:
+        f.write(asked)
 
 
 def free_of_place(file: str) -> None:

@@ -300,6 +300,7 @@ def hooks(pytest, plugin, needs, cover):
 
     class Wrapped:
         required = None  # of coverage, by arguments or the configuration
+        asked = ""  # what pytest-cov was to report
 
         @pytest.hookimpl(hookwrapper=True)
         def pytest_load_initial_conftests(self, early_config: "Config") -> "Iterator[None]":
@@ -326,7 +327,12 @@ def hooks(pytest, plugin, needs, cover):
             coverage = session.config.pluginmanager.get_plugin("_cov")
             if coverage is not None and not getattr(coverage.options, "no_cov", False):
                 now = coverage.options.cov_fail_under
-                cover.leave_reports(coverage, session.config.option.cov_fail_under if now == self.required else now or 0, plugin.plan["coverage"])
+                self.asked = cover.leave_reports(coverage, session.config.option.cov_fail_under if now == self.required else now or 0)
+
+        @pytest.hookimpl(tryfirst=True)
+        def pytest_sessionfinish(self) -> None:
+            if self.asked:
+                cover.say_asked(self.asked, plugin.plan["coverage"])
 
         @pytest.hookimpl(hookwrapper=True)
         def pytest_runtest_protocol(self, item):
