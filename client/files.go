@@ -29,6 +29,11 @@ type BundleOptions struct {
 	Paths []string
 	// Beside are names in the directory itself that are taken with Paths, unless they are ignored.
 	Beside []string
+	// Built are patterns of files that a build has made, from the directory on. They are taken though git ignores
+	// them, but not from a directory that it ignores. A .labmeshignore has the word over them.
+	Built []string
+	// TookBuilt is called for each file that is taken for Built alone.
+	TookBuilt func(path string)
 	// NoIgnore takes also what git ignores and .labmeshignore leaves out.
 	NoIgnore bool
 	// Rules have the last word: patterns as in .gitignore that leave out what they
@@ -66,7 +71,7 @@ type BundleStats struct {
 func (c *Client) UploadBundle(ctx context.Context, dir string, opts BundleOptions) (id string, stats BundleStats, err error) {
 	u := &upload{c: c, progress: opts.Progress, seen: map[content.Hash]bool{}}
 	m, err := pack.Dir(ctx, dir, pack.Options{
-		Paths: opts.Paths, Beside: opts.Beside, NoIgnore: opts.NoIgnore, Rules: opts.Rules, Unused: opts.Unused,
+		Paths: opts.Paths, Beside: opts.Beside, Built: opts.Built, TookBuilt: opts.TookBuilt, NoIgnore: opts.NoIgnore, Rules: opts.Rules, Unused: opts.Unused,
 		Refused: opts.Refused, LeftOut: opts.LeftOut, Private: opts.Private, Begin: opts.Begin, Limits: content.Bundle(),
 	}, u.put)
 	if err == nil {

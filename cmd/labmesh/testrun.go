@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"sync"
 
@@ -36,7 +37,10 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	var asking sync.WaitGroup
 	asking.Go(func() { project = p.Project(ctx) }) // it starts an interpreter
 	asking.Go(func() { commit = withRepository(gitLabels(p.Root), p.Root) })
-	id, stats, err := f.ship.send(ctx, a, c, p.Root, client.BundleOptions{Paths: p.Ship, Beside: p.Beside, Rules: p.Asked})
+	var built []string
+	id, stats, err := f.ship.send(ctx, a, c, p.Root, client.BundleOptions{
+		Paths: p.Ship, Beside: p.Beside, Rules: p.Asked, Built: p.Built, TookBuilt: func(name string) { built = append(built, name) },
+	})
 	asking.Wait()
 	if err != nil {
 		return fmt.Errorf("take %s to the mesh: %w", p.Root, err)
@@ -50,7 +54,7 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	for _, name := range project.Built {
 		a.note("labmesh: %s is installed here with compiled modules, so each worker tests what it has installed; --env PYTHONPATH=DIR takes the sources", printable(name))
 	}
-	r.noteDifferences()
+	r.noteDifferences(built)
 	cfg.Mesh, cfg.Task.Bundle, cfg.Task.Labels = c, id, withCommit(cfg.Task.Labels, commit)
 	if !f.collectOnly {
 		if taken, err := r.handOver(ctx, &cfg); taken || err != nil {
@@ -70,8 +74,8 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	return r.conclude(ctx, rep, err)
 }
 
-// noteDifferences says what the tests will find otherwise than here: a suite could pass that fails here.
-func (r *testRun) noteDifferences() {
+// noteDifferences says what the tests will find otherwise than here: a suite could pass that fails here. Built went along though ignored.
+func (r *testRun) noteDifferences(built []string) {
 	a, p := r.a, &r.p
 	tests := p.TestsAmong(r.f.ship.leftOut, missingShown)
 	for _, name := range tests {
@@ -80,8 +84,8 @@ func (r *testRun) noteDifferences() {
 	if name := p.DataAmong(r.f.ship.leftOut); name != "" && len(tests) == 0 {
 		a.note("labmesh: tests that are made from files may be missing: %s", r.f.ship.bring(name))
 	}
-	if name := p.CompiledAmong(r.f.ship.leftOut); name != "" {
-		a.note("labmesh: tests run without the compiled modules of the project: %s, or '*.so' for all, on workers with the same Python", r.f.ship.bring(name))
+	if at := slices.IndexFunc(built, func(name string) bool { return path.Ext(name) == ".so" }); at >= 0 {
+		a.note("labmesh: %s and the like go along as they were compiled here: a worker with another Python or processor cannot import them", printable(built[at]))
 	}
 	if name := p.Unsent(); name != "" && p.Framework != suiterun.Go {
 		a.note("labmesh: this is no git work tree, so %s and the like stay here, with tests that are made from them: --bundle %s sends all", printable(name), printable(shellWord(p.Root)))

@@ -25,6 +25,9 @@ const (
 	labmeshIgnore = ".labmeshignore"
 )
 
+// builtSource marks the rules of Options.Built among ours.
+const builtSource = "built"
+
 // fate is what happens to the entries of a directory that no rule matches.
 type fate int
 
@@ -50,6 +53,8 @@ type ignore struct {
 	asked *gitignore.Matcher
 	paths [][]string      // the names of each pattern that was asked for
 	used  map[string]bool // places of the rules that were asked for and matched
+
+	tookBuilt func(path string) // may be nil
 }
 
 // newIgnore reads what holds for the packed directory from above.
@@ -62,7 +67,7 @@ func newIgnore(ctx context.Context, dir string, opts Options) (*ignore, error) {
 		return nil, err
 	}
 	ig := &ignore{
-		top: abs, all: opts.NoIgnore, seen: map[string]bool{}, used: map[string]bool{},
+		top: abs, all: opts.NoIgnore, seen: map[string]bool{}, used: map[string]bool{}, tookBuilt: opts.TookBuilt,
 		rules: &gitignore.Matcher{}, ours: &gitignore.Matcher{}, asked: &gitignore.Matcher{},
 	}
 	if err := ig.ask(opts.Rules); err != nil {
@@ -82,6 +87,9 @@ func newIgnore(ctx context.Context, dir string, opts Options) (*ignore, error) {
 	}
 	if ig.all {
 		return ig, nil
+	}
+	for _, pattern := range opts.Built { // before any .labmeshignore is read: the last rule counts
+		ig.ours.AddPatternsWithSource([]byte("!/"+Literal(ig.rel)+pattern), "", builtSource)
 	}
 	if ig.git == nil {
 		addGitRules(ig.rules, userExcludes(ctx, ig.top), "")
@@ -244,14 +252,18 @@ func (ig *ignore) decide(name string, dir bool, in fate) (take bool, below fate,
 	}
 	usual := ig.all || in == taken || in == asGit && !ig.gitIgnores(name, dir)
 	take, below = usual, in
+	built := false
 	if r := ig.ours.MatchDetail(ig.rel + slash); r.Matched && in != passed {
-		take = !r.Ignored
+		take, built = !r.Ignored, r.Source == builtSource && !usual
 	}
 	if r := ig.asked.MatchDetail(slash); r.Matched {
-		take, named = !r.Ignored, !r.Ignored
+		take, named, built = !r.Ignored, !r.Ignored, false
 		ig.used[r.Source] = true
 	}
 	if !dir {
+		if built && ig.tookBuilt != nil {
+			ig.tookBuilt(name)
+		}
 		return take, below, named
 	}
 	switch {

@@ -41,6 +41,11 @@ type Options struct {
 	Paths []string
 	// Beside are names in the directory itself that are taken with Paths, unless they are ignored.
 	Beside []string
+	// Built are patterns of files that a build has made, from the directory on. They are taken though git ignores
+	// them, but not from a directory that it ignores. A .labmeshignore has the word over them.
+	Built []string
+	// TookBuilt is called for each file that is taken for Built alone.
+	TookBuilt func(path string)
 	// NoIgnore also packs what git ignores and .labmeshignore leaves out, except .git.
 	NoIgnore bool
 	// Rules have the last word, also over NoIgnore: patterns as in .gitignore that

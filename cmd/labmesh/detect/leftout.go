@@ -80,18 +80,6 @@ func (p *Suite) DataAmong(leftOut []string) string {
 	return ""
 }
 
-// compiledModule is how an extension module of Python is called.
-var compiledModule = regexp.MustCompile(`\.(cpython-|pypy|abi3)[^/]*\.so$`)
-
-// CompiledAmong finds, among paths that do not go to the workers, the first module of Python that was built in place; "" where there is none.
-// Many packages do without a word what it would have done, and its tests skip themselves.
-func (p *Suite) CompiledAmong(leftOut []string) string {
-	if at := slices.IndexFunc(leftOut, compiledModule.MatchString); at >= 0 && (p.Framework == suiterun.Pytest || p.Framework == suiterun.Unittest) {
-		return leftOut[at]
-	}
-	return ""
-}
-
 // beside reports whether a path lies below one that was asked for, or below the directory of tests that holds that.
 func beside(asked, name string) bool {
 	asked, _, _ = strings.Cut(asked, "::")

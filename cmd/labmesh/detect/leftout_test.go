@@ -34,18 +34,6 @@ func TestTestsThatStayHereAreFound(t *testing.T) {
 	}
 }
 
-func TestCompiledModulesThatStayHereAreFound(t *testing.T) {
-	t.Parallel()
-	for name, want := range map[string]bool{"src/a/_b.cpython-312-x86_64-linux-gnu.so": true, "_b.abi3.so": true, "lib/libb.so": false, "a/b.cpython-312.pyc": false} {
-		if got := (&Suite{Framework: suiterun.Pytest}).CompiledAmong([]string{"build/", name}); (got == name) != want {
-			t.Errorf("%s: %q", name, got)
-		}
-		if got := (&Suite{Framework: suiterun.Go}).CompiledAmong([]string{name}); got != "" {
-			t.Errorf("Go has no use for %s", got)
-		}
-	}
-}
-
 func TestDataThatStaysHereIsFound(t *testing.T) {
 	t.Parallel()
 	root := tree(t, map[string]string{

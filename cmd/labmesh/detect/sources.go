@@ -1,6 +1,7 @@
 package detect
 
 import (
+	"cmp"
 	"context"
 	"io/fs"
 	"os"
@@ -39,6 +40,9 @@ var sourceSigns = []*regexp.Regexp{
 
 // versionFile is how setuptools-scm, hatch-vcs and pdm are told where to write the version. No other ignored file is to be sent by it.
 var versionFile = regexp.MustCompile(`\b(?:write_to|version[-_]file)["']?\s*[:=]\s*["']((?:[^"'\n]*/)?_*(?:scm_)?(?:version|about)_*\.py)["']`)
+
+// compiledModules is how extension modules are called. A Python passes over those that were made for another.
+var compiledModules = []string{"*.cpython-*.so", "*.pypy*.so", "*.abi3.so"}
 
 // packaged is in the files of a project that can be installed.
 var packaged = regexp.MustCompile(`(?m)^\[(project|build-system|tool\.poetry|tool\.flit\.metadata|metadata|options)\]|setup\(`)
@@ -199,14 +203,20 @@ func sourcesOf(root, below string) (dirs []string, found bool) {
 	return dirs, true
 }
 
-// askForVersion has the module go along to which an installation has written the version of the project around a path.
-// Git ignores it, and most packages cannot be imported without it.
-func (p *Suite) askForVersion(below string) {
+// takeBuilt has go along what an installation has put among the sources of the project around a path. Most packages cannot be
+// imported without their version. Many do without a word what a compiled module would have done, and its tests skip themselves.
+func (p *Suite) takeBuilt(below string) {
 	dir, texts := projectOf(p.Root, below)
-	for _, file := range named(dir, texts, versionFile) {
+	take := func(file, more string) {
 		rel, err := filepath.Rel(p.Root, file)
-		if rule := "!/" + pack.Literal(filepath.ToSlash(rel)); err == nil && filepath.IsLocal(rel) && holds(file, "") && !slices.Contains(p.Asked, rule) {
-			p.Asked = append(p.Asked, rule)
+		if pattern := path.Join(pack.Literal(filepath.ToSlash(rel)), more); err == nil && filepath.IsLocal(rel) && !slices.Contains(p.Built, pattern) {
+			p.Built = append(p.Built, pattern)
 		}
+	}
+	for _, file := range named(dir, texts, versionFile) {
+		take(file, "")
+	}
+	for _, name := range compiledModules {
+		take(cmp.Or(dir, p.Root), "**/"+name)
 	}
 }

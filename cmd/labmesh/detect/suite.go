@@ -33,7 +33,8 @@ type Suite struct {
 	Root      string   // absolute; what is in it goes to the workers
 	Ship      []string // what of it; all when there are none
 	Beside    []string // what goes along with Ship unless it is ignored, by its name in Root
-	Asked     []string // rules that take along what the command line names, and the version of its project, also where ignored
+	Asked     []string // rules that take along what the command line names, also where ignored
+	Built     []string // patterns of what an installation has put among the sources, which goes along though git ignores it
 	Paths     []string // from the root, for the collection
 	Files     []string // for a command
 	Choose    []string // arguments of the framework that choose tests
@@ -136,7 +137,7 @@ func (p *Suite) address(targets []target, keyword string) error {
 		case p.Framework != suiterun.Go:
 			p.Paths = append(p.Paths, rel+t.node)
 			p.Counted += pythonTests(t)
-			p.askForVersion(rel)
+			p.takeBuilt(rel)
 		case t.imported && !t.all && t.node == "":
 			p.Paths = append(p.Paths, GoPattern(rel)+"::")
 		case t.dir && t.node == "" && t.all:

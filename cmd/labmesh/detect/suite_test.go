@@ -202,13 +202,12 @@ func TestOutsideGitWhatStaysHereIsNamed(t *testing.T) {
 	}
 }
 
-func TestTheVersionThatAnInstallationWroteGoesAlong(t *testing.T) {
+func TestWhatAnInstallationWroteGoesAlong(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		"[tool.setuptools_scm]\nwrite_to = \"a/_version.py\"":  "!/p/a/_version.py",
-		"build.hooks.vcs.version-file = 'a/_version.py'":       "!/p/a/_version.py",
-		"setup(use_scm_version={'write_to': 'a/_version.py'})": "!/p/a/_version.py",
-		"version_file = 'a/version.py'":                        "", // it is not installed
+		"[tool.setuptools_scm]\nwrite_to = \"a/_version.py\"":  "p/a/_version.py ",
+		"build.hooks.vcs.version-file = 'a/_version.py'":       "p/a/_version.py ",
+		"setup(use_scm_version={'write_to': 'a/_version.py'})": "p/a/_version.py ",
 		"version_file = 'a/keys.py'":                           "",
 		"version_file = '../../version.py'":                    "",
 	} {
@@ -216,7 +215,7 @@ func TestTheVersionThatAnInstallationWroteGoesAlong(t *testing.T) {
 			"version.py": "", "r/.git/HEAD": "", "r/p/pyproject.toml": "[project]\n" + text, "r/p/a/_version.py": "", "r/p/a/keys.py": "", "r/p/test_a.py": pytestFile,
 		})
 		p := must.Get(Find(Ask{Words: []string{filepath.Join(dir, "r/p/test_a.py")}}))(t)
-		if got := strings.Join(p.Asked[1:], " "); got != want {
+		if got := strings.Join(p.Built, " "); got != want+"p/**/*.cpython-*.so p/**/*.pypy*.so p/**/*.abi3.so" {
 			t.Errorf("%s: %q, want %q", text, got, want)
 		}
 	}
