@@ -29,8 +29,8 @@ func TestWhatWorkersCoveredIsOneReport(t *testing.T) {
 		}
 	}
 	to := "out.xml"
-	text, total, missed, err := mergeCoverage(t.Context(), python, data, pyAsked{Report: map[string]*string{"term-missing": nil, "xml": &to}}, root)
-	if err != nil || total != 75 || missed != 0 || !strings.Contains(text, "75%   4") {
+	text, total, missed, err := mergeCoverage(t.Context(), python, data, pyAsked{Report: map[string]*string{"term-missing": nil, "xml": &to}, Precision: 1}, root)
+	if err != nil || total != 75 || missed != 0 || !strings.Contains(text, "75.0%   4") {
 		t.Errorf("%g %%, %v:\n%s", total, err, text)
 	}
 	for _, file := range []string{to, ".coverage"} {

@@ -56,6 +56,8 @@ def main() -> None:
     warnings.showwarning = warn
     here = os.path.realpath(plan["root"]) == os.path.realpath(".")  # what was asked for was typed here, and read there
     cov = coverage.Coverage(config_file=asked["config"] or True, source=asked["source"] if here else None)
+    if asked["precision"]:
+        cov.set_option("report:precision", asked["precision"])
     if asked["append"]:
         cov.load()
     if not cov.get_option("run:relative_files"):
@@ -72,8 +74,7 @@ def main() -> None:
     except coverage.CoverageException as e:
         print(f"WARNING: no report of coverage: {e}")
     required = cov.get_option("report:fail_under") if asked["fail_under"] is None else asked["fail_under"]
-    precision = asked["precision"] or cov.get_option("report:precision")
-    print(total, required if should_fail_under(total, required, precision) else 0)
+    print(total, required if should_fail_under(total, required, cov.get_option("report:precision")) else 0)
 
 
 main()
