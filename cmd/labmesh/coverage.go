@@ -91,7 +91,9 @@ func mergeCoverage(ctx context.Context, python string, data []string, asked pyAs
 	var out, errs bytes.Buffer
 	cmd := osexec.CommandContext(ctx, python, "-c", coverMerge, string(plan))
 	cmd.Stdout, cmd.Stderr = &out, &errs
-	if err := cmd.Run(); err != nil {
+	if err := cmd.Run(); ctx.Err() != nil && err != nil {
+		return "", 0, 0, errors.New("interrupted before the reports were written")
+	} else if err != nil {
 		return out.String(), 0, 0, fmt.Errorf("merge it: %w: %s", err, lastLines(strings.TrimSpace(errs.String()), failureLines))
 	}
 	text, last := cutLast(strings.TrimSpace(out.String()))

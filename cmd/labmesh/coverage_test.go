@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"os"
 	osexec "os/exec"
 	"path/filepath"
@@ -59,6 +60,11 @@ func TestWhatWorkersCoveredIsOneReport(t *testing.T) {
 	asked := pyAsked{Report: map[string]*string{"term": nil}}
 	if text, _, _, err := mergeCoverage(t.Context(), python, data, asked, root); err != nil || !strings.Contains(text, "WARNING: Couldn't parse") {
 		t.Errorf("pytest passes with what coverage.py warns of: %v\n%s", err, text)
+	}
+	over, cancel := context.WithCancel(t.Context())
+	cancel()
+	if _, _, _, err := mergeCoverage(over, python, data, asked, root); err == nil || !strings.HasPrefix(err.Error(), "interrupted") {
+		t.Errorf("after Ctrl-C: %v", err)
 	}
 	must.Do(t, os.Remove("a.py"))
 	if _, _, _, err := mergeCoverage(t.Context(), python, data, asked, root); err == nil || !strings.Contains(err.Error(), "a.py: only a worker had") {
