@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/labmesh/labmesh/cmd/labmesh/detect"
 )
 
 // Limits on looking for a module that is in the suite and is not found.
@@ -17,6 +19,7 @@ const (
 
 var (
 	noModule = regexp.MustCompile(`No module named '(\w+)`)
+	noFile   = regexp.MustCompile(`\b(FileNotFoundError|TemplateNotFound|TemplateDoesNotExist)\b`)
 	gitSaid  = regexp.MustCompile(`\bgit\b.*(exit status|exit code|returncode=) ?128`) // as where there is no repository
 )
 
@@ -48,6 +51,11 @@ func (h *hinter) of(message string) (lines []string) {
 	for _, m := range noModule.FindAllStringSubmatch(message, -1) {
 		if dir := holds(h.ship.root, m[1]); dir != "" && len(all) == 0 {
 			all = append(all, m[1]+" is in "+printable(dir)+", where Python did not look there: --env PYTHONPATH="+printable(shellWord(dir)))
+		}
+	}
+	if len(all) == 0 && noFile.MatchString(message) {
+		if name := detect.InPackage(h.ship.root, h.ship.leftOut); name != "" {
+			all = append(all, "it may look for a file of the package: "+h.ship.bring(name))
 		}
 	}
 	for _, line := range all {

@@ -30,3 +30,20 @@ func TestAModuleThatIsElsewhereInTheSuiteIsNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestAFileOfAPackageIsNamedWhereOneIsMissed(t *testing.T) {
+	t.Parallel()
+	root := tree(t, map[string]string{"src/pkg/__init__.py": "", "src/pkg/data/tables.bin": ""})
+	const missed, hint = "FileNotFoundError: no tables for 'de'", "it may look for a file of the package: src/pkg/data/tables.bin is here and was not sent: --include src/pkg/data/tables.bin"
+	others := []string{"notes.txt", "src/a.log", "src/pkg/__pycache__/"}
+	for _, c := range []struct{ message, leftOut, want string }{
+		{missed, "src/pkg/data/tables.bin", hint},
+		{"assert 1 == 2", "src/pkg/data/tables.bin", ""},
+		{missed, "src/tables.bin", ""},
+	} {
+		h := &hinter{ship: &shipping{root: root, leftOut: append(others[:3:3], c.leftOut)}, here: root}
+		if got := strings.Join(h.of(c.message), "|"); got != c.want {
+			t.Errorf("%s without %s: %q", c.message, c.leftOut, got)
+		}
+	}
+}

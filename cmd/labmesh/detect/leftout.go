@@ -80,6 +80,22 @@ func (p *Suite) DataAmong(leftOut []string) string {
 	return ""
 }
 
+// InPackage finds, among paths of root that do not go to the workers, the first that lies in a package of Python; "" where there is none.
+// An installation may have made it, and programs look for such files under other names.
+func InPackage(root string, leftOut []string) string {
+	for _, name := range leftOut {
+		if leftOver.MatchString(name) {
+			continue
+		}
+		for dir := path.Dir(path.Clean(name)); dir != "."; dir = path.Dir(dir) {
+			if holds(filepath.Join(root, dir, "__init__.py"), "") {
+				return name
+			}
+		}
+	}
+	return ""
+}
+
 // beside reports whether a path lies below one that was asked for, or below the directory of tests that holds that.
 func beside(asked, name string) bool {
 	asked, _, _ = strings.Cut(asked, "::")

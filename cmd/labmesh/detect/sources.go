@@ -41,8 +41,8 @@ var sourceSigns = []*regexp.Regexp{
 // versionFile is how setuptools-scm, hatch-vcs and pdm are told where to write the version. No other ignored file is to be sent by it.
 var versionFile = regexp.MustCompile(`\b(?:write_to|version[-_]file)["']?\s*[:=]\s*["']((?:[^"'\n]*/)?_*(?:scm_)?(?:version|about)_*\.py)["']`)
 
-// compiledModules is how extension modules are called. A Python passes over those that were made for another.
-var compiledModules = []string{"*.cpython-*.so", "*.pypy*.so", "*.abi3.so"}
+// compiled is how extension modules are called, and the catalogs of gettext. A Python passes over modules that were made for another.
+var compiled = []string{"*.cpython-*.so", "*.pypy*.so", "*.abi3.so", "LC_MESSAGES/*.mo"}
 
 // packaged is in the files of a project that can be installed.
 var packaged = regexp.MustCompile(`(?m)^\[(project|build-system|tool\.poetry|tool\.flit\.metadata|metadata|options)\]|setup\(`)
@@ -216,7 +216,7 @@ func (p *Suite) takeBuilt(below string) {
 	for _, file := range named(dir, texts, versionFile) {
 		take(file, "")
 	}
-	for _, name := range compiledModules {
+	for _, name := range compiled {
 		take(cmp.Or(dir, p.Root), "**/"+name)
 	}
 }

@@ -215,7 +215,7 @@ func TestWhatAnInstallationWroteGoesAlong(t *testing.T) {
 			"version.py": "", "r/.git/HEAD": "", "r/p/pyproject.toml": "[project]\n" + text, "r/p/a/_version.py": "", "r/p/a/keys.py": "", "r/p/test_a.py": pytestFile,
 		})
 		p := must.Get(Find(Ask{Words: []string{filepath.Join(dir, "r/p/test_a.py")}}))(t)
-		if got := strings.Join(p.Built, " "); got != want+"p/**/*.cpython-*.so p/**/*.pypy*.so p/**/*.abi3.so" {
+		if got := strings.Join(p.Built, " "); got != want+"p/**/*.cpython-*.so p/**/*.pypy*.so p/**/*.abi3.so p/**/LC_MESSAGES/*.mo" {
 			t.Errorf("%s: %q, want %q", text, got, want)
 		}
 	}
