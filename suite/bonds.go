@@ -23,6 +23,19 @@ func bind(items []*item, setups map[string]float64) {
 	}
 }
 
+// unparted reports whether all that comes before a case in its file is among some cases.
+func (it *item) unparted(some []*item) bool {
+	first, before := it, 0
+	for _, o := range some {
+		if o.group == it.group && o.number < it.number {
+			if before++; o.number < first.number {
+				first = o
+			}
+		}
+	}
+	return first.bond == 0 && before == it.number-first.number
+}
+
 // seam is where to part cases, which are in the order of the suite: at a place, or further on, where less is set up twice.
 // The cases in between take no longer than that would, or than the seconds to spare, at speed 1.
 func seam(items []*item, at int, spare float64) int {

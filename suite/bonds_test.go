@@ -50,6 +50,16 @@ func TestAFileIsSetUpAgainOnlyWhereThatIsWorthIt(t *testing.T) {
 	}
 }
 
+// TestNobodyGetsMoreThanItsShareOfAFileThatIsParted anyway: the others go past, and only a fresh interpreter could help.
+func TestNobodyGetsMoreThanItsShareOfAFileThatIsParted(t *testing.T) {
+	t.Parallel()
+	list, truths, _ := withSetUp(2, 160, 0, 0.1)
+	m := &model{q: suite.New(list[:200], suite.Options{Overhead: 1, Divisible: true}), cases: truths, workers: machines(1.2, 1, 1), latency: 0.01, files: 100, ahead: 1.2}
+	if must.Do(t, m.run()); len(m.chunks) != 2 || m.now > 10.3 {
+		t.Errorf("%d interpreters took %.2f s for 20 s of tests", len(m.chunks), m.now)
+	}
+}
+
 // TestInterpretersThatHaveCollectedTakeWholeFiles, where tests are to stay together: no other need be started.
 func TestInterpretersThatHaveCollectedTakeWholeFiles(t *testing.T) {
 	t.Parallel()

@@ -189,7 +189,11 @@ func (p *plan) onward(s slot) []*item {
 		n++
 	}
 	f := &filler{goal: math.Inf(1), room: askBytesMax}
-	for _, it := range later[:seam(later, n, (min(seamShare*p.rest(), chunkSecondsMax)-s.free)*s.w.Speed()-seconds)] {
+	share := seamShareParted
+	if n < len(later) && later[n].unparted(slices.Concat(s.last.items, later[:n])) {
+		share = seamShare
+	}
+	for _, it := range later[:seam(later, n, (min(share*p.rest(), chunkSecondsMax)-s.free)*s.w.Speed()-seconds)] {
 		if !f.take(it) {
 			break
 		}

@@ -22,8 +22,10 @@ const (
 	growsFor     = 5 * time.Minute
 	shareGrowing = 2.0
 	growLeast    = 0.4
-	// seamShare is how many times its share of all that is left it may get, to come to the end of a file.
-	seamShare = 1.2
+	// seamShare is how many times its share of all that is left it may get, to come to the end of a file that it has begun.
+	// One that another has begun is parted anyway. Of that it gets less: the others go past, and cannot help it later.
+	seamShare       = 1.2
+	seamShareParted = 0.8
 	// chunkWorth is how many times its overhead a chunk takes, at least.
 	chunkWorth = 2.5
 	// wholeGroups is the part of a chunk that is filled with whole groups before
