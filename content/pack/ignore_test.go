@@ -282,16 +282,17 @@ func TestWhatWasBuiltGoesThoughGitIgnoresIt(t *testing.T) {
 		top := write(t, t.TempDir(), map[string]string{
 			"p [1]/.gitignore": "build/\n*.so\n!kept.so\n", "p [1]/.labmeshignore": "private.so\n", "p [1]/env/.gitignore": "*\n", "p [1]/env/lib/e.so": "",
 			"p [1]/a.so": "", "p [1]/pkg/b.py": "", "p [1]/pkg/b.so": "", "p [1]/pkg/private.so": "", "p [1]/build/c.so": "", "p [1]/kept.so": "", "p [1]/not.so": "",
+			"p [1]/found/.gitignore": "*\n", "p [1]/found/a/b": "",
 		})
 		if inGit {
 			git(t, top, "init", "-q")
 		}
 		var told []string
-		got := packed(t, filepath.Join(top, "p [1]"), pack.Options{Built: []string{"**/*.so"}, Rules: []string{"not.so"}, TookBuilt: func(p string) { told = append(told, p) }})
-		if want := []string{".gitignore", ".labmeshignore", "a.so", "kept.so", "pkg/b.py", "pkg/b.so"}; !slices.Equal(got, want) {
+		got := packed(t, filepath.Join(top, "p [1]"), pack.Options{Built: []string{"**/*.so", "found", "found/**"}, Rules: []string{"not.so"}, TookBuilt: func(p string) { told = append(told, p) }})
+		if want := []string{".gitignore", ".labmeshignore", "a.so", "found/.gitignore", "found/a/b", "kept.so", "pkg/b.py", "pkg/b.so"}; !slices.Equal(got, want) {
 			t.Errorf("in git: %v: %q, want %q", inGit, got, want)
 		}
-		if slices.Sort(told); !slices.Equal(told, []string{"a.so", "pkg/b.so"}) {
+		if slices.Sort(told); !slices.Equal(told, []string{"a.so", "found/.gitignore", "pkg/b.so"}) {
 			t.Errorf("in git: %v: told of %q", inGit, told)
 		}
 	}

@@ -44,7 +44,7 @@ type Options struct {
 	// Built are patterns of files that a build has made, from the directory on. They are taken though git ignores
 	// them, but not from a directory that it ignores. A .labmeshignore has the word over them.
 	Built []string
-	// TookBuilt is called for each file that is taken for Built alone.
+	// TookBuilt is called for each file that is taken for Built alone, but not for those in a directory that is.
 	TookBuilt func(path string)
 	// NoIgnore also packs what git ignores and .labmeshignore leaves out, except .git.
 	NoIgnore bool

@@ -44,6 +44,9 @@ var versionFile = regexp.MustCompile(`\b(?:write_to|version[-_]file)["']?\s*[:=]
 // compiled is how extension modules are called, and the catalogs of gettext. A Python passes over modules that were made for another.
 var compiled = []string{"*.cpython-*.so", "*.pypy*.so", "*.abi3.so", "LC_MESSAGES/*.mo"}
 
+// failedExamples is where Hypothesis keeps the examples with which tests have failed. It tries them first; without them it may find none.
+const failedExamples = ".hypothesis"
+
 // packaged is in the files of a project that can be installed.
 var packaged = regexp.MustCompile(`(?m)^\[(project|build-system|tool\.poetry|tool\.flit\.metadata|metadata|options)\]|setup\(`)
 
@@ -215,6 +218,10 @@ func (p *Suite) takeBuilt(below string) {
 	}
 	for _, file := range named(dir, texts, versionFile) {
 		take(file, "")
+	}
+	if here, err := os.Getwd(); err == nil && isDir(failedExamples) {
+		take(filepath.Join(here, failedExamples), "")
+		take(filepath.Join(here, failedExamples), "**") // it has a .gitignore of its own
 	}
 	for _, name := range compiled {
 		take(cmp.Or(dir, p.Root), "**/"+name)

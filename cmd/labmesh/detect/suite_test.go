@@ -221,6 +221,15 @@ func TestWhatAnInstallationWroteGoesAlong(t *testing.T) {
 	}
 }
 
+// TestExamplesThatHaveFailedGoAlong: a test of Hypothesis fails here with one, and would pass there by chance.
+func TestExamplesThatHaveFailedGoAlong(t *testing.T) {
+	dir := tree(t, map[string]string{".git/HEAD": "", "p/.hypothesis/examples/a/b": "", "p/test_a.py": pytestFile})
+	t.Chdir(filepath.Join(dir, "p"))
+	if p := must.Get(Find(Ask{Words: []string{"test_a.py"}}))(t); !slices.Contains(p.Built, "p/.hypothesis") || !slices.Contains(p.Built, "p/.hypothesis/**") {
+		t.Errorf("%q", p.Built)
+	}
+}
+
 // TestSourcesDoNotHideWhatWasBuiltOfThem: tests of a compiled module would fail, or not be collected at all.
 func TestSourcesDoNotHideWhatWasBuiltOfThem(t *testing.T) {
 	site := filepath.Join(tree(t, map[string]string{"site-packages/fast/sub/_c.abi3.so": "", "site-packages/pure/__init__.py": ""}), "site-packages")
