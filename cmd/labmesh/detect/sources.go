@@ -206,7 +206,7 @@ func sourcesOf(root, below string) (dirs []string, found bool) {
 	return dirs, true
 }
 
-// takeBuilt has go along what an installation has put among the sources of the project around a path. Most packages cannot be
+// takeBuilt has go along what an installation or a run has put among the sources of the project around a path. Most packages cannot be
 // imported without their version. Many do without a word what a compiled module would have done, and its tests skip themselves.
 func (p *Suite) takeBuilt(below string) {
 	dir, texts := projectOf(p.Root, below)

@@ -34,7 +34,7 @@ type Suite struct {
 	Ship      []string // what of it; all when there are none
 	Beside    []string // what goes along with Ship unless it is ignored, by its name in Root
 	Asked     []string // rules that take along what the command line names, also where ignored
-	Built     []string // patterns of what an installation has put among the sources, which goes along though git ignores it
+	Built     []string // patterns of what an installation or a run has put among the sources, which goes along though git ignores it
 	Paths     []string // from the root, for the collection
 	Files     []string // for a command
 	Choose    []string // arguments of the framework that choose tests
