@@ -51,6 +51,9 @@ func (p *Suite) projectAround() (names []string) {
 	if p.Framework != suiterun.Pytest && p.Framework != suiterun.Unittest {
 		return nil
 	}
+	if isDir(filepath.Join(p.Root, failedExamples)) {
+		names = append(names, failedExamples)
+	}
 	var parts []string
 	configured := slices.ContainsFunc(pytestConfigs, func(c pytestConfig) bool { return holds(filepath.Join(p.Root, c.name), c.sign) })
 	for _, at := range p.Ship {
@@ -59,13 +62,13 @@ func (p *Suite) projectAround() (names []string) {
 		}
 	}
 	if len(parts) == 0 {
-		return nil
+		return names
 	}
 	entries, _ := os.ReadDir(p.Root) // who packs it says why not
 	for _, e := range entries {
 		at := filepath.Join(p.Root, e.Name())
 		within := func(part string) bool { return part == at || strings.HasPrefix(part, at+string(filepath.Separator)) }
-		if filepath.Ext(at) == ".py" || holds(filepath.Join(at, "__init__.py"), "") || slices.ContainsFunc(parts, within) {
+		if ext := filepath.Ext(at); ext == ".py" || ext == ".so" || holds(filepath.Join(at, "__init__.py"), "") || slices.ContainsFunc(parts, within) {
 			names = append(names, e.Name())
 		}
 	}

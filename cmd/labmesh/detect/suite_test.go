@@ -177,11 +177,11 @@ func TestWhereAProjectHasItsPackages(t *testing.T) {
 // TestOutsideGitAProjectHasItsSourcesSent, and not its data or its virtual environment.
 func TestOutsideGitAProjectHasItsSourcesSent(t *testing.T) {
 	for project, want := range map[string]string{
-		"pyproject.toml": "flat one.py pyproject.toml src tests", "tests/pyproject.toml": "flat one.py tests", "data/pyproject.toml": "",
-		"pytest.ini": "flat one.py pytest.ini tests",
+		"pyproject.toml": "_c.abi3.so flat one.py pyproject.toml src tests", "tests/pyproject.toml": "_c.abi3.so flat one.py tests", "data/pyproject.toml": "",
+		"pytest.ini": "_c.abi3.so flat one.py pytest.ini tests", ".hypothesis/examples/a": ".hypothesis",
 	} {
 		t.Chdir(tree(t, map[string]string{
-			project: "[project]\n", "tests/unit/test_a.py": pytestFile, "src/lib/a.py": "", "flat/__init__.py": "", "one.py": "",
+			project: "[project]\n", "tests/unit/test_a.py": pytestFile, "src/lib/a.py": "", "flat/__init__.py": "", "one.py": "", "_c.abi3.so": "",
 			"data/big": "", "env/lib/b.py": "", "notes.txt": "",
 		}))
 		p := must.Get(Find(Ask{Words: []string{"tests/unit/test_a.py"}}))(t)
