@@ -18,8 +18,8 @@ const (
 )
 
 var (
-	noModule = regexp.MustCompile(`No module named '(\w+)`)
-	noFile   = regexp.MustCompile(`\b(FileNotFoundError|TemplateNotFound|TemplateDoesNotExist)\b`)
+	noModule = regexp.MustCompile(`No module named '(\w+)([\w.]*)`)
+	noFile   = regexp.MustCompile(`\b(FileNotFoundError|TemplateNotFound|TemplateDoesNotExist|could not collect)\b`)
 	gitSaid  = regexp.MustCompile(`\bgit\b.*(exit status|exit code|returncode=) ?128`) // as where there is no repository
 )
 
@@ -49,7 +49,7 @@ func (h *hinter) of(message string) (lines []string) {
 	}
 	all := h.ship.missing(h.here, words)
 	for _, m := range noModule.FindAllStringSubmatch(message, -1) {
-		if dir := holds(h.ship.root, m[1]); dir != "" && len(all) == 0 {
+		if dir := holds(h.ship.root, m[1]); dir != "" && len(all) == 0 && present(h.ship.root, filepath.Join(dir, m[1], strings.ReplaceAll(m[2], ".", "/"))) != "" {
 			all = append(all, m[1]+" is in "+printable(dir)+", where Python did not look there: --env PYTHONPATH="+printable(shellWord(dir)))
 		}
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -11,7 +12,7 @@ import (
 
 func TestAModuleThatIsElsewhereInTheSuiteIsNamed(t *testing.T) {
 	t.Parallel()
-	root := tree(t, map[string]string{"python/trip/__init__.py": "", "here.py": "", ".hidden/gone/__init__.py": ""})
+	root := tree(t, map[string]string{"python/trip/__init__.py": "", "python/trip/deep.py": "", "here.py": "", ".hidden/gone/__init__.py": ""})
 	git := &hinter{ship: &shipping{root: root, leftOut: []string{".git"}}, here: root}
 	must.Do(t, os.Mkdir(filepath.Join(root, ".git"), 0o700))
 	for range 2 { // it is said once
@@ -20,6 +21,9 @@ func TestAModuleThatIsElsewhereInTheSuiteIsNamed(t *testing.T) {
 		}
 	}
 	h := &hinter{ship: &shipping{root: root}, here: root}
+	if got := h.of("No module named 'trip._version'"); len(got) > 0 { // Python did look there
+		t.Errorf("%q", got)
+	}
 	want := "trip is in python, where Python did not look there: --env PYTHONPATH=python"
 	if got := h.of("E   ModuleNotFoundError: No module named 'trip.deep'"); len(got) != 1 || got[0] != want {
 		t.Errorf("%q", got)
@@ -38,10 +42,12 @@ func TestAFileOfAPackageIsNamedWhereOneIsMissed(t *testing.T) {
 	others := []string{"notes.txt", "src/a.log", "src/pkg/__pycache__/"}
 	for _, c := range []struct{ message, leftOut, want string }{
 		{missed, "src/pkg/data/tables.bin", hint},
+		{"pytest could not collect: exit code 1", "src/pkg/data/tables.bin", hint},
+		{missed, "src/pkg/gen/a.py src/pkg/gen/b.py", "it may look for a file of the package: src/pkg/gen/* is here and was not sent: --include 'src/pkg/gen/*'"},
 		{"assert 1 == 2", "src/pkg/data/tables.bin", ""},
 		{missed, "src/tables.bin", ""},
 	} {
-		h := &hinter{ship: &shipping{root: root, leftOut: append(others[:3:3], c.leftOut)}, here: root}
+		h := &hinter{ship: &shipping{root: root, leftOut: slices.Concat(others, strings.Fields(c.leftOut))}, here: root}
 		if got := strings.Join(h.of(c.message), "|"); got != c.want {
 			t.Errorf("%s without %s: %q", c.message, c.leftOut, got)
 		}

@@ -81,16 +81,19 @@ func (p *Suite) DataAmong(leftOut []string) string {
 }
 
 // InPackage finds, among paths of root that do not go to the workers, the first that lies in a package of Python; "" where there is none.
-// An installation may have made it, and programs look for such files under other names.
+// An installation may have made it, and programs look for such files under other names. Several of a directory are dir/*.
 func InPackage(root string, leftOut []string) string {
-	for _, name := range leftOut {
-		if leftOver.MatchString(name) {
-			continue
-		}
-		for dir := path.Dir(path.Clean(name)); dir != "."; dir = path.Dir(dir) {
-			if holds(filepath.Join(root, dir, "__init__.py"), "") {
-				return name
+	leftOut = slices.DeleteFunc(slices.Clone(leftOut), leftOver.MatchString)
+	dirOf := func(name string) string { return path.Dir(path.Clean(name)) }
+	for i, name := range leftOut {
+		for dir := dirOf(name); dir != "."; dir = path.Dir(dir) {
+			if !holds(filepath.Join(root, dir, "__init__.py"), "") {
+				continue
 			}
+			if slices.ContainsFunc(leftOut[i+1:], func(other string) bool { return dirOf(other) == dirOf(name) }) {
+				return dirOf(name) + "/*"
+			}
+			return name
 		}
 	}
 	return ""
