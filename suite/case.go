@@ -22,6 +22,8 @@ type Case struct {
 	Quarantined bool
 	// Skipped is why it is not to be run: a file that skipped itself while it was collected. "" for all others.
 	Skipped string
+	// Leaves says that it seems to leave state behind, on which later cases of its file may rely.
+	Leaves bool
 	// Home is the worker that collected it, "" when nobody knows.
 	Home labmesh.WorkerID
 }

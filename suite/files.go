@@ -1,6 +1,9 @@
 package suite
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // Where each file of a chunk has a start of its own: a Go package is built and linked before its first test.
 const (
@@ -45,10 +48,10 @@ func (p *plan) files(s slot) []*item {
 	return f.items
 }
 
-// splits reports whether a file is to be split, where so many wait.
+// splits reports whether a file is to be split, where so many wait. One whose cases may build on one another is only for a gain that is known.
 func (p *plan) splits(g *group, goal float64, files int) bool {
 	if !p.tells(g) {
-		return len(g.waiting) >= blindCases && files < p.pieces
+		return len(g.waiting) >= blindCases && files < p.pieces && !slices.ContainsFunc(g.waiting, func(it *item) bool { return it.Case.Leaves })
 	}
 	return len(g.waiting) > 1 && g.seconds > goal && g.seconds-g.start > splitStarts*g.start
 }

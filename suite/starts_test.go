@@ -93,3 +93,23 @@ func TestNoInterpreterIsStartedForCrumbs(t *testing.T) {
 		}
 	}
 }
+
+// TestAPackageThatLeavesStateIsNotSplitBlindly: its tests may be over in no time, and fail apart.
+func TestAPackageThatLeavesStateIsNotSplitBlindly(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		leaves  bool
+		seconds float64 // of each case, as far as known
+		chunks  int
+	}{{false, 0, 2}, {true, 0, 1}, {true, 5, 2}} {
+		list := casesOf("a", "b", "c", "d", "e", "f")
+		for i := range list {
+			list[i].Seconds, list[i].Leaves = c.seconds, c.leaves && i == 0
+		}
+		q := suite.New(list, suite.Options{Start: 1})
+		q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 2, Speed: 1}})
+		if orders := q.Next(start); len(orders) != c.chunks {
+			t.Errorf("%+v: %d chunks", c, len(orders))
+		}
+	}
+}

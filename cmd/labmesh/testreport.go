@@ -123,11 +123,17 @@ func (p *page) hint(message string) {
 	}
 }
 
-// parted says what helps where tests of Python build on one another.
+// parted says what helps where tests build on one another.
 func (p *page) parted() {
-	if r := suite.Parted(p.rep.Results); r != nil && (p.rep.Framework == suiterun.Pytest || p.rep.Framework == suiterun.Unittest) {
-		p.line(p.a.paint(p.a.out, yellow, "hint: ") + "other interpreters ran tests that are before " + printable(r.Case.ID) + " in its file. If it needs them: --together file")
+	r := suite.Parted(p.rep.Results)
+	if r == nil || p.rep.Framework == suiterun.Command {
+		return
 	}
+	others, file := "interpreters", "file"
+	if p.rep.Framework == suiterun.Go {
+		others, file = "processes", "package"
+	}
+	p.line(p.a.paint(p.a.out, yellow, "hint: ") + "other " + others + " ran tests that are before " + printable(r.Case.ID) + " in its " + file + ". If it needs them: --together file")
 }
 
 // uncollected prints why files could not be collected.

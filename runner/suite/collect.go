@@ -36,6 +36,7 @@ type collected struct {
 	Error  string `json:"error,omitempty"` // why it could not be collected
 
 	Skipped string `json:"skipped,omitempty"` // why this file skipped itself: it has this verdict
+	Leaves  bool   `json:"leaves,omitempty"`  // it seems to leave state behind, on which later tests may rely
 }
 
 // collectPython collects the tests of pytest or unittest.

@@ -141,7 +141,7 @@ func (c *goChunk) listGo(ctx context.Context, n int, m *goAsked) (list []collect
 	}
 	collide(packages)
 	for _, p := range packages {
-		names, err := GoTests(filepath.Join(c.a.Work(), filepath.FromSlash(p.at)), slices.Concat(p.TestGoFiles, p.XTestGoFiles))
+		names, leaving, err := readGoTests(filepath.Join(c.a.Work(), filepath.FromSlash(p.at)), slices.Concat(p.TestGoFiles, p.XTestGoFiles))
 		if p.misnamed() {
 			list = append(list, collected{ID: p.at, File: clipName(p.at), Error: c.message(p.Error.Err)})
 			continue
@@ -159,8 +159,8 @@ func (c *goChunk) listGo(ctx context.Context, n int, m *goAsked) (list []collect
 		}
 		for _, name := range asked {
 			name = strings.Map(spaceless, name)
-			one := collected{ID: p.at + "::" + name, File: clipName(p.at), Name: clipName(name)}
 			top, _, _ := strings.Cut(name, "/")
+			one := collected{ID: p.at + "::" + name, File: clipName(p.at), Name: clipName(name), Leaves: leaving[top]}
 			if !slices.Contains(names, top) {
 				one.Error = "there is no such test in " + p.at
 			} else if !c.flags.chosen(top) {
@@ -269,23 +269,30 @@ func (c *goChunk) runRest(ctx context.Context, n int, home string, rest []goPack
 // GoTests lists what `go test` runs of some files in a directory, in its order: tests, then fuzz tests with their seeds, then
 // examples with an output.
 func GoTests(dir string, names []string) ([]string, error) {
+	all, _, err := readGoTests(dir, names)
+	return all, err
+}
+
+// readGoTests is GoTests, and says which of them seem to leave state behind.
+func readGoTests(dir string, names []string) (all []string, leaving map[string]bool, err error) {
 	var tests, fuzz, examples []string
+	leaving = map[string]bool{}
 	files := token.NewFileSet()
 	for _, name := range names {
 		at := filepath.Join(dir, name)
 		if info, err := os.Stat(at); err != nil || !info.Mode().IsRegular() {
-			return nil, errors.Join(err, fmt.Errorf("%s is no file", name))
+			return nil, nil, errors.Join(err, fmt.Errorf("%s is no file", name))
 		}
 		f, err := parser.ParseFile(files, at, nil, parser.ParseComments|parser.SkipObjectResolution)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		for _, d := range f.Decls {
 			fn, ok := d.(*ast.FuncDecl)
 			switch {
 			case !ok || fn.Recv != nil:
 			case goNamed(fn.Name.Name, "Test") && !takesMain(fn):
-				tests = append(tests, fn.Name.Name)
+				tests, leaving[fn.Name.Name] = append(tests, fn.Name.Name), leavesState(fn)
 			case goNamed(fn.Name.Name, "Fuzz"):
 				fuzz = append(fuzz, fn.Name.Name)
 			}
@@ -298,7 +305,7 @@ func GoTests(dir string, names []string) ([]string, error) {
 			}
 		}
 	}
-	return slices.Concat(tests, fuzz, examples), nil
+	return slices.Concat(tests, fuzz, examples), leaving, nil
 }
 
 // spaceless is a character as the names of subtests have it.

@@ -39,6 +39,7 @@ type collected struct {
 	Error  string `json:"error"`
 
 	Skipped string `json:"skipped"`
+	Leaves  bool   `json:"leaves"`
 }
 
 // collector finds out which cases there are: from workers that have begun with a share of the suite, or from one that only collects.
@@ -251,7 +252,7 @@ func readCollected(body io.Reader) (cases []suite.Case, broken []suite.CollectEr
 		case len(cases) == casesMax:
 			return nil, nil, fmt.Errorf("there are more than %d tests: give fewer paths", casesMax)
 		default:
-			cases = append(cases, suite.Case{ID: c.ID, File: c.File, Name: c.Name, Params: c.Params, Skipped: c.Skipped})
+			cases = append(cases, suite.Case{ID: c.ID, File: c.File, Name: c.Name, Params: c.Params, Skipped: c.Skipped, Leaves: c.Leaves})
 		}
 	}
 	switch {

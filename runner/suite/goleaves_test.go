@@ -1,0 +1,31 @@
+package suite
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/labmesh/labmesh/internal/must"
+)
+
+func TestGoTestsThatLeaveStateAreSeen(t *testing.T) {
+	t.Parallel()
+	for body, want := range map[string]bool{
+		"NoColor = false":                        true,
+		"color.Output = nil":                     true,
+		"users[`ann`] = 1":                       true,
+		"count++":                                true,
+		"t.Run(``, func(*testing.T) { *p = 1 })": true,
+		"var err error; id, err = create()":      true,
+		"old := Debug; Debug = true; defer func() { Debug = old }()":  false,
+		"m := map[int]int{}; m[1] = 2; var s S; s.a = 1; _ = s":       false,
+		"for i := range all { i++ }; for range 3 {}; get().field = 1": false,
+		"each(func(c *Config) { c.Name = `` })":                       false,
+	} {
+		dir := t.TempDir()
+		must.Do(t, os.WriteFile(filepath.Join(dir, "a_test.go"), []byte("package a\nfunc TestA(t *testing.T) { "+body+" }\n"), 0o600))
+		if _, leaving, err := readGoTests(dir, []string{"a_test.go"}); err != nil || leaving["TestA"] != want {
+			t.Errorf("%s: %v, %v", body, leaving, err)
+		}
+	}
+}
