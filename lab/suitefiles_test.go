@@ -1,0 +1,41 @@
+package lab_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/labmesh/labmesh/internal/must"
+	"github.com/labmesh/labmesh/lab"
+)
+
+const findsItsFiles = `import os, unittest
+class T(unittest.TestCase):
+    def test_files(self):
+        self.assertEqual(sorted(os.listdir("pkg")), ["__init__.py", "_fast.abi3.so"])
+        self.assertEqual(os.listdir(".hypothesis/examples"), ["failed"])
+`
+
+// TestASuiteFindsWhatWasBuiltHere, though it is ignored, and nothing else that is.
+func TestASuiteFindsWhatWasBuiltHere(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("python3"); err != nil {
+		t.Skip("no python3")
+	}
+	n, dir := start(t, lab.Config{Nodes: 1}).Nodes[0], t.TempDir()
+	for name, text := range map[string]string{
+		".gitignore": "*.so\nlocal.py\n", "pkg/__init__.py": "", "pkg/_fast.abi3.so": "", "pkg/local.py": "",
+		".hypothesis/.gitignore": "*\n", ".hypothesis/examples/failed": "", "test_a.py": findsItsFiles,
+	} {
+		must.Do(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700))
+		must.Do(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+	}
+	cmd := n.Command(within(t, 2*time.Minute), "test", "--framework", "unittest", ".")
+	cmd.Dir = dir
+	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "pkg/_fast.abi3.so and the like go along") {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
