@@ -70,4 +70,8 @@ func TestWhatWorkersCoveredIsOneReport(t *testing.T) {
 	if _, _, _, err := mergeCoverage(t.Context(), python, data, asked, root); err == nil || !strings.Contains(err.Error(), "a.py: only a worker had") {
 		t.Errorf("a file that is not here: %v", err)
 	}
+	asked.Append = true
+	if text, _, _, err := mergeCoverage(t.Context(), python, data, asked, root); err != nil || !strings.Contains(text, "WARNING: Couldn't parse") {
+		t.Errorf("a file that an earlier run here had: %v\n%s", err, text)
+	}
 }

@@ -5,6 +5,7 @@ and then the total that is required if it is not reached, else 0. Stderr says wh
 """
 from __future__ import annotations
 
+import functools
 import json
 import os
 import re
@@ -41,10 +42,10 @@ def report(cov: coverage.Coverage, kind: str, more: str | None) -> None:
             cov.report(output_format="markdown", ignore_errors=True, file=f)
 
 
-def warn(message: Warning | str, *_: object) -> None:
-    """Prints what coverage.py warns of. Pytest passes with that, but it would have had each file that ran."""
+def warn(earlier: set[str], message: Warning | str, *_: object) -> None:
+    """Prints what coverage.py warns of. Pytest passes with that, but it would have had each file that ran, if not those of earlier runs."""
     absent = re.search("No source for code: '(.*)'", str(message))
-    if absent:
+    if absent and os.path.abspath(absent[1]) not in earlier:
         print(f"the reports lack {absent[1]}: only a worker had it", file=sys.stderr)
     else:
         print(f"WARNING: {message}")
@@ -53,13 +54,15 @@ def warn(message: Warning | str, *_: object) -> None:
 def main() -> None:
     plan: dict[str, Any] = json.loads(sys.argv[1])
     asked = plan["asked"]
-    warnings.showwarning = warn
+    earlier: set[str] = set()
+    warnings.showwarning = functools.partial(warn, earlier)
     here = os.path.realpath(plan["root"]) == os.path.realpath(".")  # what was asked for was typed here, and read there
     cov = coverage.Coverage(config_file=asked["config"] or True, source=asked["source"] if here else None)
     if asked["precision"]:
         cov.set_option("report:precision", asked["precision"])
     if asked["append"]:
         cov.load()
+        earlier.update(map(os.path.abspath, cov.get_data().measured_files()))
     if not cov.get_option("run:relative_files"):
         locate(plan["data"], plan["root"])
     cov.combine(plan["data"], keep=True)
