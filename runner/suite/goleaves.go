@@ -3,19 +3,18 @@ package suite
 import (
 	"go/ast"
 	"go/token"
-	"go/types"
 )
 
 // leavesState reports whether a Go test sets a variable that is not its own, and does not set it back. Later tests may rely on
 // that. It is a guess from the text of the function: what is set twice counts as set back, and what the function calls is not seen.
-func leavesState(fn *ast.FuncDecl) bool {
+func leavesState(fn *ast.FuncDecl, file *token.File, source []byte) bool {
 	own, set := map[string]bool{"_": true}, map[string][]ast.Expr{}
 	assign := func(how token.Token, targets ...ast.Expr) {
 		for _, to := range targets {
 			if to == nil {
 				continue
 			}
-			if name := types.ExprString(to); how == token.DEFINE {
+			if name := string(source[file.Offset(to.Pos()):file.Offset(to.End())]); how == token.DEFINE {
 				own[name] = true
 			} else {
 				set[name] = append(set[name], to)

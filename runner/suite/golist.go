@@ -283,7 +283,11 @@ func readGoTests(dir string, names []string) (all []string, leaving map[string]b
 		if info, err := os.Stat(at); err != nil || !info.Mode().IsRegular() {
 			return nil, nil, errors.Join(err, fmt.Errorf("%s is no file", name))
 		}
-		f, err := parser.ParseFile(files, at, nil, parser.ParseComments|parser.SkipObjectResolution)
+		source, err := os.ReadFile(at)
+		if err != nil {
+			return nil, nil, err
+		}
+		f, err := parser.ParseFile(files, at, source, parser.ParseComments|parser.SkipObjectResolution)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -292,7 +296,7 @@ func readGoTests(dir string, names []string) (all []string, leaving map[string]b
 			switch {
 			case !ok || fn.Recv != nil:
 			case goNamed(fn.Name.Name, "Test") && !takesMain(fn):
-				tests, leaving[fn.Name.Name] = append(tests, fn.Name.Name), leavesState(fn)
+				tests, leaving[fn.Name.Name] = append(tests, fn.Name.Name), leavesState(fn, files.File(f.Pos()), source)
 			case goNamed(fn.Name.Name, "Fuzz"):
 				fuzz = append(fuzz, fn.Name.Name)
 			}
