@@ -75,7 +75,7 @@ func TestANewcomerIsGivenWorkBeforeItsToolsHaveAnswered(t *testing.T) {
 	t.Parallel()
 	m := start(t, lab.Config{Nodes: 1, Slots: 1})
 	slow := filepath.Join(t.TempDir(), "python3")
-	must.Do(t, os.WriteFile(slow, []byte("#!/bin/sh\nsleep 2.5\necho 3.99.1\n"), 0o700))
+	must.WriteProgram(t, slow, "#!/bin/sh\nsleep 2.5\necho 3.99.1\n")
 	n := m.NewNode()
 	must.Do(t, errors.Join(os.MkdirAll(n.Dir, 0o700), os.Mkdir(filepath.Join(n.Dir, "engines"), 0o755))) // else it is told what others here found out
 	n.Put(lab.Place{Run: []string{"env", "LABMESH_PYTHON=" + slow}})

@@ -116,11 +116,11 @@ func TestOnlyAnnotationsAreCommandsAndJSONKeepsItsMeaning(t *testing.T) {
 	}
 }
 
-// It is not parallel: a file cannot be run while the child of another test still has it open.
 func TestBuildkiteGetsTheSummaryFromItsAgent(t *testing.T) {
+	t.Parallel()
 	agent := filepath.Join(t.TempDir(), "buildkite-agent")
 	annotate := func(script, step string, f summaryFlags) (call, said string) {
-		must.Do(t, os.WriteFile(agent, []byte("#!/bin/sh\nexec >\"$0.call\"\n"+script), 0o700))
+		must.WriteProgram(t, agent, "#!/bin/sh\nexec >\"$0.call\"\n"+script)
 		must.Do(t, os.WriteFile(agent+".call", nil, 0o600))
 		env := map[string]string{onBuildkite: "true", "BUILDKITE_BIN_PATH": filepath.Dir(agent), "BUILDKITE_STEP_ID": step}
 		var stderr strings.Builder

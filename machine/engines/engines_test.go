@@ -22,7 +22,7 @@ func python(t *testing.T, answers string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "python")
 	script := "#!/bin/bash\nengine=$3; echo x >>\"$0-$engine\"\n" + answers + "\n"
-	must.Do(t, os.WriteFile(path, []byte(script), 0o755))
+	must.WriteProgram(t, path, script)
 	return path
 }
 

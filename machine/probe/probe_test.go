@@ -45,7 +45,7 @@ func root(t *testing.T, files map[string]string) string {
 	for name, text := range files {
 		path := filepath.Join(dir, name)
 		must.Do(t, os.MkdirAll(filepath.Dir(path), 0o700))
-		must.Do(t, os.WriteFile(path, []byte(text), 0o700))
+		must.WriteProgram(t, path, text)
 	}
 	return dir
 }

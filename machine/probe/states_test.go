@@ -50,7 +50,7 @@ case $1 in
 --query-compute*) echo 'GPU-a1, 4711, /usr/bin/python3, -c, 120'; echo 'GPU-zz, 1, other, 1'; echo 'nonsense';;
 esac
 `
-	must.Do(t, os.WriteFile(filepath.Join(dir, "nvidia-smi"), []byte(script), 0o700))
+	must.WriteProgram(t, filepath.Join(dir, "nvidia-smi"), script)
 	return dir
 }
 

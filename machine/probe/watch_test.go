@@ -2,7 +2,6 @@ package probe_test
 
 import (
 	"context"
-	"errors"
 	"os"
 	"path/filepath"
 	"sync/atomic"
@@ -35,7 +34,8 @@ func newMachine(t *testing.T) machine {
 
 func (m machine) write(t *testing.T, path, text string) {
 	t.Helper()
-	must.Do(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o700)))
+	must.Do(t, os.MkdirAll(filepath.Dir(path), 0o700))
+	must.WriteProgram(t, path, text)
 	late := time.Now().Add(time.Hour + time.Duration(len(text))) // file systems may count in milliseconds
 	must.Do(t, os.Chtimes(filepath.Dir(path), late, late))
 }

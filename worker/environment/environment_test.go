@@ -54,7 +54,7 @@ func newMachine(t *testing.T, does string, tools ...string) *machine {
 	bin := filepath.Join(dir, "bin")
 	must.Do(t, os.Mkdir(bin, 0o700))
 	for i := 0; i < len(tools); i += 2 {
-		must.Do(t, os.WriteFile(filepath.Join(bin, tools[i]), []byte(tools[i+1]), 0o700))
+		must.WriteProgram(t, filepath.Join(bin, tools[i]), tools[i+1])
 	}
 	host, err := process.Open(t.Context(), process.Config{Dir: filepath.Join(dir, "running"), Grace: 200 * time.Millisecond, NoCgroups: true})
 	must.Do(t, err)
