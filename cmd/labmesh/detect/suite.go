@@ -84,6 +84,9 @@ func Find(ask Ask) (p Suite, err error) {
 		if p.Framework == "" {
 			return Suite{Programs: true}, nil
 		}
+		if p.Framework == suiterun.Unittest && slices.ContainsFunc(ask.Args, notOfUnittest) {
+			p.Framework = suiterun.Pytest
+		}
 	}
 	if err := p.locate(ask.Bundle, targets); err != nil {
 		return p, err
