@@ -38,7 +38,8 @@ var shaping = map[suiterun.Framework][]string{
 }
 
 // shapingAll are those that tests of any framework go by. With CI set, a snapshot that is missing is a failure, and not written.
-var shapingAll = []string{"CI", "TZ"}
+// Sums of floating-point numbers differ with the number of threads.
+var shapingAll = []string{"CI", "TZ", "OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS"}
 
 // everywhere matches the kinds of terminal that every system describes.
 var everywhere = regexp.MustCompile(`^(dumb|linux|vt100|vt220|(xterm|screen|tmux)(-256color)?)$`)

@@ -38,6 +38,7 @@ func TestTheEnvironmentHereShapesTheSuite(t *testing.T) {
 		"checks of Python":           {suiterun.Unittest, "PYTHONDEVMODE=1", nil, "--own", []string{"PYTHONDEVMODE"}, "PYTHONDEVMODE=1 is set here"},
 		"a build server":             {suiterun.Command, "CI=true", nil, "--own", []string{"CI"}, "CI=true is set here"},
 		"a zone":                     {suiterun.Go, "TZ=Asia/Tokyo", nil, "--own", []string{"TZ"}, "TZ=Asia/Tokyo is set here"},
+		"a number of threads":        {suiterun.Pytest, "OMP_NUM_THREADS=1", nil, "--own", []string{"OMP_NUM_THREADS"}, "OMP_NUM_THREADS=1 is set here"},
 		"the plainest locale":        {suiterun.Pytest, "LC_ALL=C", nil, "--own", []string{"LC_ALL"}, "LC_ALL=C is set here"},
 		"one that a worker may lack": {suiterun.Pytest, "LC_ALL=de_CH.UTF-8", nil, "--own", nil, ""},
 		"a terminal":                 {suiterun.Go, "TERM=xterm", nil, "--own", []string{"TERM=xterm"}, ""},

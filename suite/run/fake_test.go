@@ -38,6 +38,7 @@ type fakeMesh struct {
 	runs    map[string]int
 	specs   []labmesh.Spec
 
+	cores    int                       // of each worker, and as many slots; 0 for one slot
 	released int                       // cases that chunks gave back
 	taken    int                       // that they took on
 	keeps    bool                      // no worker knows how
@@ -359,7 +360,7 @@ func (m *fakeMesh) Workers(context.Context) (list []api.WorkerSummary, err error
 		if m.dead[id] {
 			status = "offline"
 		}
-		list = append(list, api.WorkerSummary{ID: id, Hostname: "host-" + string(id), Status: status, Slots: 1})
+		list = append(list, api.WorkerSummary{ID: id, Hostname: "host-" + string(id), Status: status, Slots: max(m.cores, 1)})
 	}
 	return list, nil
 }
@@ -372,8 +373,8 @@ func (m *fakeMesh) Worker(_ context.Context, id labmesh.WorkerID) (api.Worker, e
 		delete(tools, "pytest")
 	}
 	return api.Worker{
-		WorkerSummary: api.WorkerSummary{ID: id, Hostname: "host-" + string(id), Slots: 1, Status: "active"}, Kinds: labmesh.Kinds(),
-		Full: labmesh.Capabilities{Tools: tools, Sandboxes: []labmesh.Sandbox{labmesh.SandboxNoNetwork}},
+		WorkerSummary: api.WorkerSummary{ID: id, Hostname: "host-" + string(id), Slots: max(m.cores, 1), Status: "active"}, Kinds: labmesh.Kinds(),
+		Full: labmesh.Capabilities{CPU: labmesh.CPU{Cores: m.cores}, Tools: tools, Sandboxes: []labmesh.Sandbox{labmesh.SandboxNoNetwork}},
 	}, nil
 }
 

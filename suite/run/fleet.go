@@ -29,10 +29,11 @@ type fleet struct {
 
 // fit is whether a worker can run the suite.
 type fit struct {
-	ok   bool
-	host string
-	kind string // of machine: what it has that tests may be for
-	why  string
+	ok    bool
+	host  string
+	kind  string // of machine: what it has that tests may be for
+	why   string
+	cores int
 	// gauged is how fast the machine was when it was measured; 0 when it was not.
 	gauged float64
 	word   int // what had been heard of it when it was asked about, see [fleet.word]
@@ -115,7 +116,7 @@ func (f *fleet) take(c census) {
 	for id, full := range c.full {
 		w := labmesh.Worker{ID: id, Slots: full.Slots, Kinds: full.Kinds, Capabilities: full.Full, Tags: full.Tags}
 		why := req.Misfits(labmesh.Test, &w)
-		known := fit{ok: len(why) == 0, host: full.Hostname, why: strings.Join(why, "; "), word: c.word(id)}
+		known := fit{ok: len(why) == 0, host: full.Hostname, cores: full.Full.CPU.Cores, why: strings.Join(why, "; "), word: c.word(id)}
 		known.kind = full.Full.Platform + " " + strings.Join(full.Full.Hardware, ",")
 		if c := full.Full.Calibration; c != nil {
 			known.gauged = c.Speed

@@ -63,18 +63,20 @@ func (c *collector) open() {
 		slots = slots[:min(len(slots), 1)]
 	}
 	part = part || cfg.Together != "" && !alone
-	c.begin(slots, suite.Openings(len(slots), cfg.TestFiles, 1, part)) // it need not wait for the ledger
-	if len(c.opened) > 0 && len(slots) > 1 {
-		busy := c.link.readNumber(fmt.Sprintf(slotsBusy, cfg.TestFiles))
-		c.begin(slots, suite.Openings(len(slots), cfg.TestFiles, int(busy), part))
+	if len(slots) < 2 || cfg.TestFiles >= fastest[0].Slots { // the first need not wait for the ledger: its threads do not depend on that
+		c.begin(slots, suite.Openings(len(slots), cfg.TestFiles, 1, part), cfg.TestFiles)
+	}
+	if cfg.TestFiles > 0 && len(slots) > 1 {
+		busy := int(c.link.readNumber(fmt.Sprintf(slotsBusy, cfg.TestFiles)))
+		c.begin(slots, suite.Openings(len(slots), cfg.TestFiles, busy, part), max(cfg.TestFiles, busy))
 	}
 	if len(c.opened) == 1 { // it may be over soon
 		c.others.ask(c.opened[0].worker, nil)
 	}
 }
 
-// begin submits an opening for each share that has none yet.
-func (c *collector) begin(slots []labmesh.WorkerID, shares []suite.Share) {
+// begin submits an opening for each share that has none yet. There seems to be work for so many interpreters.
+func (c *collector) begin(slots []labmesh.WorkerID, shares []suite.Share, interpreters int) {
 	cfg := c.link.cfg
 	for i := len(c.opened); i < len(shares); i++ {
 		o := &opening{worker: slots[i], share: shares[i]}
@@ -84,7 +86,7 @@ func (c *collector) begin(slots []labmesh.WorkerID, shares []suite.Share) {
 			FailFast: cfg.FailFast && cfg.Retries == 0}
 		s := cfg.spec(conf, fmt.Sprintf("%s, opening %d", cfg.Name, i+1))
 		s.TaskID, s.MaxAttempts = o.id, 1
-		s.Requirements.WorkerID = o.worker
+		s.Requirements.WorkerID, s.Env = o.worker, c.fleet.env(o.worker, interpreters)
 		c.link.submit(s, func(err error) { c.refused(o, err) })
 	}
 }

@@ -278,7 +278,9 @@ func (r *runner) divide(o suite.Order) {
 func (r *runner) start(c *suite.Chunk) {
 	t := &task{id: r.cfg.taskID(strconv.Itoa(int(c.ID))), chunk: c, heard: time.Now()}
 	r.chunks[t.id], r.byID[c.ID] = t, t
-	r.link.submit(r.cfg.chunkSpec(t.id, c, r.collector.ids), func(err error) { r.link.fail(fmt.Errorf("submit %s: %w", t.id, err)) })
+	s := r.cfg.chunkSpec(t.id, c, r.collector.ids)
+	s.Env = r.fleet.env(c.Worker, r.queue.Counts().Total)
+	r.link.submit(s, func(err error) { r.link.fail(fmt.Errorf("submit %s: %w", t.id, err)) })
 }
 
 func sleep(ctx context.Context, d time.Duration) bool {

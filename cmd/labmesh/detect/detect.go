@@ -167,7 +167,7 @@ func isDir(path string) bool {
 	return err == nil && info.IsDir()
 }
 
-// A file counts once for every testsEach tests in it. They are counted until the suite has countedEnough.
+// A file counts once for every testsEach tests in it, and once more if some have parameters. They are counted until the suite has countedEnough.
 const (
 	testsEach     = 3
 	countedEnough = 256
@@ -179,7 +179,8 @@ func pythonTests(t target) (n int) {
 		if n >= countedEnough || t.node != "" {
 			return 1
 		}
-		return max(bytes.Count(head(file), []byte("def test"))/testsEach, 1)
+		text := head(file)
+		return max(bytes.Count(text, []byte("def test"))/testsEach, 1) + min(bytes.Count(text, []byte("parametrize(")), 1)
 	}
 	if !t.dir {
 		return count(t.abs)

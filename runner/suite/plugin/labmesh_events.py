@@ -400,8 +400,24 @@ def load_plan() -> dict:
     return plan
 
 
+def share_cores(threads: str) -> None:
+    """Has BLAS and OpenMP start so many threads, unless the task says how many. They would start one for each core in each
+    interpreter, and spin while they wait. The variables are not in os.environ: tests look whether they are set, and set them if not."""
+    if not threads:
+        return
+    wanted = {"OMP_WAIT_POLICY": "passive"}
+    if "OMP_NUM_THREADS" not in os.environ:
+        wanted.update(OMP_NUM_THREADS=threads, VECLIB_MAXIMUM_THREADS=threads)
+        if threads == "1":  # with one thread of OpenMP, a race in the code under test would not show
+            wanted.update(OMP_NUM_THREADS="2", OPENBLAS_NUM_THREADS="1", MKL_NUM_THREADS="1")
+    for name, value in wanted.items():
+        if name not in os.environ:
+            os.putenv(name, value)
+
+
 def enter() -> None:
     """Goes to where the tests begin, and puts that first on the path, as python3 -m does. What was not sent is there, and empty."""
+    share_cores(os.environ.pop("MESH_TEST_THREADS", ""))
     os.makedirs(start, exist_ok=True)
     os.chdir(start)
     sys.path[0] = os.environ["PWD"] = start

@@ -1,0 +1,31 @@
+package run
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/suite"
+)
+
+// testThreads tells an interpreter its part of the cores, for BLAS and OpenMP. It is no field of a chunk: older workers would refuse that.
+const testThreads = "MESH_TEST_THREADS"
+
+// env is the environment of a chunk on a worker, where there is work for so many interpreters at most.
+func (f *fleet) env(id labmesh.WorkerID, interpreters int) map[string]string {
+	cfg, cores := f.link.cfg, f.fits[id].cores
+	at := slices.IndexFunc(f.usable, func(w suite.Worker) bool { return w.ID == id })
+	if most := cfg.Shards.Parallel; most > 0 {
+		interpreters = min(interpreters, most)
+	}
+	if at >= 0 {
+		interpreters = min(interpreters, f.usable[at].Slots)
+	}
+	if interpreters < 2 || cores < 2 || cfg.Framework != Pytest && cfg.Framework != Unittest {
+		return cfg.Task.Env
+	}
+	env := map[string]string{testThreads: strconv.Itoa(max(cores/interpreters, 1))}
+	maps.Copy(env, cfg.Task.Env)
+	return env
+}
