@@ -41,6 +41,9 @@ var sourceSigns = []*regexp.Regexp{
 // versionFile is how setuptools-scm, hatch-vcs and pdm are told where to write the version. No other ignored file is to be sent by it.
 var versionFile = regexp.MustCompile(`\b(?:write_to|version[-_]file)["']?\s*[:=]\s*["']((?:[^"'\n]*/)?_*(?:scm_)?(?:version|about)_*\.py)["']`)
 
+// writesVersion is such a setting whose path is computed, or has the name of the project in its last part.
+var writesVersion = regexp.MustCompile(`\b(?:write_to|version[-_]file)["']?\s*[:=]\s*(?:[^"'\s]|["'][^"'\n]*version\.py["'])`)
+
 // compiled is how extension modules are called, and the catalogs of gettext. A Python passes over modules that were made for another.
 var compiled = []string{"*.cpython-*.so", "*.pypy*.so", "*.abi3.so", "LC_MESSAGES/*.mo"}
 
@@ -216,8 +219,12 @@ func (p *Suite) takeBuilt(below string) {
 			p.Built = append(p.Built, pattern)
 		}
 	}
-	for _, file := range named(dir, texts, versionFile) {
+	versions := named(dir, texts, versionFile)
+	for _, file := range versions {
 		take(file, "")
+	}
+	if len(versions) == 0 && slices.ContainsFunc(texts, writesVersion.Match) {
+		take(dir, "**/*version.py")
 	}
 	if here, err := os.Getwd(); err == nil && isDir(failedExamples) {
 		take(filepath.Join(here, failedExamples), "")

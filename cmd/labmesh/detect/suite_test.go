@@ -211,6 +211,8 @@ func TestWhatAnInstallationWroteGoesAlong(t *testing.T) {
 		"[tool.setuptools_scm]\nwrite_to = \"a/_version.py\"":  "p/a/_version.py ",
 		"build.hooks.vcs.version-file = 'a/_version.py'":       "p/a/_version.py ",
 		"setup(use_scm_version={'write_to': 'a/_version.py'})": "p/a/_version.py ",
+		"use_scm_version={'write_to': join('a', 'v.py')}":      "p/**/*version.py ",
+		"write_to = 'a/a_version.py'":                          "p/**/*version.py ",
 		"version_file = 'a/keys.py'":                           "",
 		"version_file = '../../version.py'":                    "",
 	} {
