@@ -127,6 +127,10 @@ func asHere(a *app, f *testFlags, p *testPlan) error {
 	if dir := p.FromRoot("."); dir != "." && !given(testDir) && (p.Framework == suiterun.Pytest || p.Framework == suiterun.Unittest) {
 		f.env = append(slices.Clone(f.env), testDir+"="+dir)
 	}
+	if p.AsksThreads && !given(suiterun.TestThreads) {
+		f.env = append(slices.Clone(f.env), suiterun.TestThreads+"=")
+		a.note("labmesh: tests ask how many threads BLAS has, so each interpreter gets all cores; if that is slow: --env %s=1", suiterun.TestThreads)
+	}
 	names := slices.Concat(shaping[p.Framework], shapingAll)
 	if locale := a.getenv("LC_ALL"); locale == "C" || locale == "POSIX" { // a worker may lack any other
 		names = append(names, "LC_ALL")

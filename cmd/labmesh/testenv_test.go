@@ -140,3 +140,15 @@ func TestTheInstallationGoesAlongWhereItFits(t *testing.T) {
 		}
 	}
 }
+
+func TestASuiteThatAsksForTheNumberOfThreadsGetsAll(t *testing.T) {
+	t.Parallel()
+	for given, want := range map[string]string{"": "MESH_TEST_THREADS=", "MESH_TEST_THREADS=1": "MESH_TEST_THREADS=1"} {
+		a := newApp(strings.NewReader(""), io.Discard, io.Discard, func(string) (string, bool) { return "", false })
+		f, p := &testFlags{}, testPlan{Suite: detect.Suite{Framework: suiterun.Pytest, AsksThreads: true}}
+		f.env = strings.Fields(given)
+		if must.Do(t, asHere(a, f, &p)); strings.Join(f.env, " ") != want {
+			t.Errorf("given %q: %q, want %q", given, f.env, want)
+		}
+	}
+}

@@ -9,8 +9,8 @@ import (
 	"github.com/labmesh/labmesh/suite"
 )
 
-// testThreads tells an interpreter its part of the cores, for BLAS and OpenMP. It is no field of a chunk: older workers would refuse that.
-const testThreads = "MESH_TEST_THREADS"
+// TestThreads is the variable that tells an interpreter its part of the cores, for BLAS and OpenMP. It is no field of a chunk: older workers would refuse that.
+const TestThreads = "MESH_TEST_THREADS"
 
 // env is the environment of a chunk on a worker, where there is work for so many interpreters at most.
 func (f *fleet) env(id labmesh.WorkerID, interpreters int) map[string]string {
@@ -25,7 +25,7 @@ func (f *fleet) env(id labmesh.WorkerID, interpreters int) map[string]string {
 	if interpreters < 2 || cores < 2 || cfg.Framework != Pytest && cfg.Framework != Unittest {
 		return cfg.Task.Env
 	}
-	env := map[string]string{testThreads: strconv.Itoa(max(cores/interpreters, 1))}
+	env := map[string]string{TestThreads: strconv.Itoa(max(cores/interpreters, 1))}
 	maps.Copy(env, cfg.Task.Env)
 	return env
 }

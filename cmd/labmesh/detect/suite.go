@@ -42,6 +42,8 @@ type Suite struct {
 	Command   []string
 	Counted   int    // files with Python tests, as far as was looked; one with many counts as several
 	Name      string // for people
+
+	AsksThreads bool // some test looks at how many threads BLAS or OpenMP have
 }
 
 // target is one path of the command line.
@@ -140,6 +142,7 @@ func (p *Suite) address(targets []target, keyword string) error {
 		case p.Framework != suiterun.Go:
 			p.Paths = append(p.Paths, rel+t.node)
 			p.Counted += pythonTests(t)
+			p.AsksThreads = p.AsksThreads || asksForThreads(t)
 			p.takeBuilt(rel)
 		case t.imported && !t.all && t.node == "":
 			p.Paths = append(p.Paths, GoPattern(rel)+"::")
