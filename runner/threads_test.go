@@ -12,7 +12,7 @@ const readsThreads = `
 import os, subprocess, unittest
 class Case(unittest.TestCase):
     def test_threads(self):
-        seen = subprocess.check_output("echo $OMP_NUM_THREADS,$OPENBLAS_NUM_THREADS,$MKL_NUM_THREADS,$OMP_WAIT_POLICY", shell=True)
+        seen = subprocess.check_output("echo $OMP_NUM_THREADS,$OPENBLAS_NUM_THREADS,$OMP_WAIT_POLICY", shell=True)
         self.assertEqual(seen.decode().strip(), %q)
         self.assertEqual([name for name in os.environ if "THREADS" in name or name.startswith("OMP_")], %q.split())
 `
@@ -22,11 +22,11 @@ func TestLibrariesGetTheirThreadsAndTestsTheirVariables(t *testing.T) {
 	needPytest(t)
 	b := newBed(t)
 	for _, c := range []struct{ threads, given, want string }{
-		{"", "", ",,,"},
-		{"1", "", "2,1,1,passive"},
-		{"4", "", "4,,,passive"},
-		{"1", "OMP_NUM_THREADS", "3,,,passive"},
-		{"1", "OPENBLAS_NUM_THREADS", "2,3,1,passive"},
+		{"", "", ",,"},
+		{"1", "", "2,1,passive"},
+		{"4", "", "4,,passive"},
+		{"1", "OMP_NUM_THREADS", "3,,passive"},
+		{"1", "OPENBLAS_NUM_THREADS", "2,3,passive"},
 	} {
 		for _, f := range []suite.Framework{suite.Pytest, suite.Unittest} {
 			tree := map[string]string{"test_a.py": fmt.Sprintf(readsThreads, c.want, c.given)}

@@ -408,8 +408,8 @@ def share_cores(threads: str) -> None:
     wanted = {"OMP_WAIT_POLICY": "passive"}
     if "OMP_NUM_THREADS" not in os.environ:
         wanted.update(OMP_NUM_THREADS=threads, VECLIB_MAXIMUM_THREADS=threads)
-        if threads == "1":  # with one thread of OpenMP, a race in the code under test would not show
-            wanted.update(OMP_NUM_THREADS="2", OPENBLAS_NUM_THREADS="1", MKL_NUM_THREADS="1")
+        if threads == "1":  # with one thread of OpenMP a race in the code under test would not show; those of OpenBLAS always spin
+            wanted.update(OMP_NUM_THREADS="2", OPENBLAS_NUM_THREADS="1")
     for name, value in wanted.items():
         if name not in os.environ:
             os.putenv(name, value)
