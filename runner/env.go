@@ -30,12 +30,13 @@ const (
 
 // inherited lists, sorted, the variables of the node's environment that tasks see.
 var inherited = []string{
-	"ALL_PROXY", "CARGO_HOME", "CGO_ENABLED", "CUDA_HOME", "CUDA_PATH", "CUDA_VISIBLE_DEVICES",
-	"GOCACHE", "GOFLAGS", "GOMODCACHE", "GONOSUMDB", "GOPATH", "GOPRIVATE", "GOPROXY", "GOROOT", "GOSUMDB", "GOTOOLCHAIN",
-	"HF_HOME", "HOME", "HTTPS_PROXY", "HTTP_PROXY", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "LOGNAME",
-	"NO_PROXY", "NVIDIA_VISIBLE_DEVICES", "PATH", "PIP_INDEX_URL", "PYENV_ROOT", "PYTHONPATH",
-	"REQUESTS_CA_BUNDLE", "RUSTUP_HOME", "SHELL", "SSL_CERT_DIR", "SSL_CERT_FILE", "TZ", "USER", "VIRTUAL_ENV",
-	"XDG_CACHE_HOME", "all_proxy", "http_proxy", "https_proxy", "no_proxy", "npm_config_cache",
+	"ALL_PROXY", "CARGO_HOME", "CC", "CGO_ENABLED", "CMAKE_PREFIX_PATH", "CONDA_PREFIX", "CPATH", "CPLUS_INCLUDE_PATH", "CUDA_HOME",
+	"CUDA_PATH", "CUDA_VISIBLE_DEVICES", "CXX", "C_INCLUDE_PATH", "FC", "GOCACHE", "GOENV", "GOFLAGS", "GOMODCACHE", "GONOSUMDB",
+	"GOPATH", "GOPRIVATE", "GOPROXY", "GOROOT", "GOSUMDB", "GOTOOLCHAIN", "HF_HOME", "HOME", "HTTPS_PROXY", "HTTP_PROXY",
+	"JAVA_HOME", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "LIBRARY_PATH", "LOGNAME", "NODE_PATH", "NO_PROXY", "NVIDIA_VISIBLE_DEVICES",
+	"PATH", "PIP_INDEX_URL", "PKG_CONFIG_PATH", "PYENV_ROOT", "PYENV_VERSION", "PYTHONNOUSERSITE", "PYTHONPATH", "PYTHONUSERBASE",
+	"REQUESTS_CA_BUNDLE", "RUSTUP_HOME", "SHELL", "SSL_CERT_DIR", "SSL_CERT_FILE", "TZ", "USER", "VIRTUAL_ENV", "XDG_CACHE_HOME",
+	"all_proxy", "http_proxy", "https_proxy", "no_proxy", "npm_config_cache",
 }
 
 // installing matches more variables that programs see which install something for tasks: where packages come from.
@@ -46,13 +47,13 @@ var installing = regexp.MustCompile(`^(PIP|UV|CONDA|MAMBA|MICROMAMBA|NPM_CONFIG|
 func (p Powers) Installing(environ []string) (env []string) {
 	environ = p.Environ(environ)
 	for _, v := range inherit(environ) {
-		if !strings.HasPrefix(v, "VIRTUAL_ENV=") {
+		if !strings.HasPrefix(v, "VIRTUAL_ENV=") && !strings.HasPrefix(v, "CONDA_PREFIX=") {
 			env = append(env, v)
 		}
 	}
 	for _, v := range environ {
 		name, _, _ := strings.Cut(v, "=")
-		if _, is := slices.BinarySearch(inherited, name); !is && installing.MatchString(name) && !slices.Contains([]string{"CONDA_PREFIX", "CONDA_DEFAULT_ENV", "CONDA_SHLVL", "UV_PROJECT_ENVIRONMENT"}, name) {
+		if _, is := slices.BinarySearch(inherited, name); !is && installing.MatchString(name) && !slices.Contains([]string{"CONDA_DEFAULT_ENV", "CONDA_SHLVL", "UV_PROJECT_ENVIRONMENT"}, name) {
 			env = append(env, v)
 		}
 	}

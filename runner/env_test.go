@@ -1,0 +1,25 @@
+package runner_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/labmesh/labmesh/runner"
+)
+
+// TestToolchainsFindWhatTheyDoForTheNode, as after module load or conda activate.
+func TestToolchainsFindWhatTheyDoForTheNode(t *testing.T) {
+	t.Parallel()
+	for _, name := range strings.Fields(`CC CXX FC CPATH C_INCLUDE_PATH CPLUS_INCLUDE_PATH LIBRARY_PATH PKG_CONFIG_PATH CMAKE_PREFIX_PATH JAVA_HOME CONDA_PREFIX VIRTUAL_ENV
+		PYENV_VERSION PYTHONUSERBASE PYTHONNOUSERSITE NODE_PATH GOENV`) {
+		v := name + "=/opt/x"
+		if !slices.Contains(runner.Environ([]string{v}), v) {
+			t.Errorf("tasks do not get %s", name)
+		}
+		active := name == "CONDA_PREFIX" || name == "VIRTUAL_ENV" // nothing is to be installed there
+		if got := slices.Contains(runner.Powers{}.Installing([]string{v}), v); got == active {
+			t.Errorf("installers get %s: %v", name, got)
+		}
+	}
+}
