@@ -220,21 +220,6 @@ func detectPython(t target) suiterun.Framework {
 	return ""
 }
 
-// unittestPattern is an argument of unittest that names its files: what pytest has after -p is a module.
-var unittestPattern = regexp.MustCompile(`(^| )(-p ?|--pattern[ =])\S*\.py( |$)`)
-
-// notOfUnittest reports whether an argument is an option that unittest does not have: then its tests are run by pytest.
-func notOfUnittest(arg string) bool {
-	if name, _, _ := strings.Cut(arg, "="); strings.HasPrefix(arg, "--") { // it may be cut short
-		return !slices.ContainsFunc(unittestOptions, func(option string) bool { return strings.HasPrefix(option, name) })
-	}
-	short, is := strings.CutPrefix(arg, "-")
-	short = strings.TrimLeft(short, "bcfhqv")
-	return is && short != "" && !strings.Contains("kpst", short[:1])
-}
-
-var unittestOptions = strings.Fields("--buffer --catch --durations --failfast --help --locals --pattern --quiet --start-directory --top-level-directory --verbose")
-
 func head(path string) []byte {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // to open a named pipe waits for a writer
 		return nil

@@ -86,7 +86,7 @@ func Find(ask Ask) (p Suite, err error) {
 		if p.Framework == "" {
 			return Suite{Programs: true}, nil
 		}
-		if p.Framework == suiterun.Unittest && slices.ContainsFunc(ask.Args, notOfUnittest) {
+		if p.Framework == suiterun.Unittest && (forPytest(ask.Args) || forPytest([]string{"-k", ask.Keyword})) {
 			p.Framework = suiterun.Pytest
 		}
 	}
