@@ -48,8 +48,10 @@ func (c *Config) offlineGrace(t *labmesh.Task) time.Duration {
 	return max(d, c.LeaseTime)
 }
 
-// inTouch reports whether the lease holds: without it nothing is begun.
-func (w *Worker) inTouch() bool { return w.cfg.Lease == nil || w.cfg.Lease.Silent() < w.cfg.LeaseTime }
+// inTouch reports whether the lease holds for long enough to be renewed: else nothing is begun. An idle worker lets it run out.
+func (w *Worker) inTouch() bool {
+	return w.cfg.Lease == nil || w.cfg.Lease.Silent() < w.cfg.LeaseTime-w.cfg.LeaseTime/4
+}
 
 // Engaged reports whether the worker needs its lease: it runs something, or would like to.
 func (w *Worker) Engaged() bool {

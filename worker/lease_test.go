@@ -40,6 +40,25 @@ func TestNothingBeginsEarlyWithoutTheLease(t *testing.T) {
 	})
 }
 
+// TestNothingBeginsOnTheLastOfALease: an idle worker does not renew it, and the answer to its next renewal would come too late.
+func TestNothingBeginsOnTheLastOfALease(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		desk, r, lease := &workertest.Desk{}, &slow{}, &distant{}
+		lease.silent.Store(int64(5990 * time.Millisecond))
+		w, stop := startConfigured(t, worker.Config{Dir: dir, Slots: 1, Desk: desk, Lease: lease, LeaseTime: 6 * time.Second}, r)
+		defer stop()
+		desk.Put(task("a", time.Second))
+		time.Sleep(20 * time.Millisecond) // the way to the leader and back
+		w.Fence(6010 * time.Millisecond)
+		lease.silent.Store(0)
+		w.InTouch()
+		time.Sleep(time.Minute)
+		want(t, desk, "a", true, "")
+	})
+}
+
 // lagging is the desk of a worker that was cut off: what it shows first is no longer true when the
 // worker hears that it is back.
 type lagging struct {
