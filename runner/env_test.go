@@ -11,7 +11,7 @@ import (
 // TestToolchainsFindWhatTheyDoForTheNode, as after module load or conda activate.
 func TestToolchainsFindWhatTheyDoForTheNode(t *testing.T) {
 	t.Parallel()
-	for _, name := range strings.Fields(`CC CXX FC CPATH C_INCLUDE_PATH CPLUS_INCLUDE_PATH LIBRARY_PATH PKG_CONFIG_PATH CMAKE_PREFIX_PATH JAVA_HOME CONDA_PREFIX VIRTUAL_ENV
+	for name := range strings.FieldsSeq(`CC CXX FC CPATH C_INCLUDE_PATH CPLUS_INCLUDE_PATH LIBRARY_PATH PKG_CONFIG_PATH CMAKE_PREFIX_PATH JAVA_HOME CONDA_PREFIX VIRTUAL_ENV
 		PYENV_VERSION PYTHONUSERBASE PYTHONNOUSERSITE NODE_PATH GOENV`) {
 		v := name + "=/opt/x"
 		if !slices.Contains(runner.Environ([]string{v}), v) {

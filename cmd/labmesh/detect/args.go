@@ -25,6 +25,6 @@ func forPytest(args []string) bool {
 		}
 		short, is := strings.CutPrefix(arg, "-")
 		short = strings.TrimLeft(short, "bcfhqv")
-		return is && short != "" && !strings.Contains("kpst", short[:1])
+		return is && short != "" && !strings.ContainsAny(short[:1], "kpst")
 	})
 }
