@@ -97,6 +97,14 @@ func mean(list []float64, usual float64) float64 {
 // Runs is how many runs are known, of the newest.
 func (t *Times) Runs() int { return t.other.Runs }
 
+// Seen is how long work takes by its runs alone, and by what runs now, for so many seconds; 0 while nothing has run.
+func (t *Times) Seen(running float64) float64 {
+	if running > 0 || len(t.all) == 0 {
+		return mean(t.all, running)
+	}
+	return mean(t.all[1:], t.all[0])
+}
+
 // Of is how long work takes.
 func (t *Times) Of(w Work) Estimate {
 	if e, ok := t.own[w]; ok {

@@ -8,14 +8,8 @@ import (
 	"github.com/labmesh/labmesh/estimate"
 )
 
-const (
-	// gaugeCases of a file must have run for its others to tell a worker's speed.
-	gaugeCases = 3
-
-	// Where most times are unknown, each slot first gets samples of the files.
-	sampleUnknown = 0.3 // part of the cases without a history
-	samplePart    = 6   // one in so many is tried first, at most
-)
+// gaugeCases of a file must have run for its others to tell a worker's speed.
+const gaugeCases = 3
 
 // backlog is what waits to be handed out.
 type backlog struct {
@@ -24,7 +18,6 @@ type backlog struct {
 	named    map[string]int // their places
 	retries  []*item
 	astray   []*item // cases that an interpreter did not find by their names
-	samples  []*item // unknown cases of each file to try first
 	stale    bool    // estimates are to be made again
 }
 
@@ -126,7 +119,6 @@ func (b *backlog) take(items []*item, id ChunkID) {
 	gone := func(it *item) bool { return it.at == out }
 	b.retries = slices.DeleteFunc(b.retries, gone)
 	b.astray = slices.DeleteFunc(b.astray, gone)
-	b.samples = slices.DeleteFunc(b.samples, gone)
 	changed := map[int]bool{}
 	for _, it := range items {
 		if !changed[it.group] {
@@ -190,40 +182,3 @@ func (b *backlog) by(most func(*group) float64) (order []*group) {
 // The orders in which groups are handed out.
 func (g *group) total() float64   { return g.seconds }
 func (g *group) longest() float64 { return g.waiting[0].guess }
-
-// sample chooses the cases to try first where nobody knows how long they take:
-// some of each file, so that the rest can be told from them.
-func sample(items []*item) (samples []*item) {
-	unknown, files := 0, map[string][]*item{}
-	var names []string
-	for _, it := range items {
-		if it.Case.Seconds > 0 || it.at != waiting { // as a file that skipped itself
-			continue
-		}
-		if unknown++; it.Case.Whole {
-			continue
-		}
-		if files[it.Case.File] == nil {
-			names = append(names, it.Case.File)
-		}
-		files[it.Case.File] = append(files[it.Case.File], it)
-	}
-	if float64(unknown) <= sampleUnknown*float64(len(items)) {
-		return nil
-	}
-	slices.SortStableFunc(names, func(a, b string) int {
-		return cmp.Or(cmp.Compare(len(files[b]), len(files[a])), strings.Compare(a, b))
-	})
-	for round := 0; len(samples) < unknown/samplePart; round++ {
-		before := len(samples)
-		for _, name := range names {
-			if list := files[name]; round < (len(list)+samplePart-1)/samplePart && len(samples) < unknown/samplePart {
-				samples = append(samples, list[round*len(list)/((len(list)+samplePart-1)/samplePart)])
-			}
-		}
-		if len(samples) == before {
-			break
-		}
-	}
-	return samples
-}

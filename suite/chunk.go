@@ -188,15 +188,31 @@ func (u *underway) ids() []ChunkID {
 // running is for how many seconds at speed 1 the cases that run have, together. Each may be at the start of a file.
 func (u *underway) running(start float64, now time.Time) (seconds float64) {
 	for _, c := range u.chunks {
-		if !c.started.IsZero() && len(c.left) > 0 {
-			since := now.Sub(c.progress).Seconds() - startsSlow*start
-			if c.seen == 0 {
-				since -= c.worker.start.Seconds
-			}
-			seconds += max(since, 0) * c.worker.Speed()
-		}
+		seconds += c.running(start, now)
 	}
 	return seconds
+}
+
+// running is that of one chunk.
+func (c *chunk) running(start float64, now time.Time) float64 {
+	if c.started.IsZero() || len(c.left) == 0 {
+		return 0
+	}
+	since := now.Sub(c.progress).Seconds() - startsSlow*start
+	if c.seen == 0 {
+		since -= c.worker.start.Seconds
+	}
+	return max(since, 0) * c.worker.Speed()
+}
+
+// next is the first case of a chunk that has no record; nil where all have.
+func (c *chunk) next() *item {
+	for _, it := range c.items {
+		if _, left := c.left[it]; left {
+			return it
+		}
+	}
+	return nil
 }
 
 // People are told of a case that has taken stalledAfter, and stalledTimes as long as was thought.
@@ -214,9 +230,8 @@ func (u *underway) stalled(now time.Time) (id string) {
 		if c.started.IsZero() || since < longest {
 			continue
 		}
-		at := slices.IndexFunc(c.items, func(it *item) bool { _, left := c.left[it]; return left })
-		if at >= 0 && since.Seconds()*c.worker.Speed() > stalledTimes*c.items[at].Case.Seconds {
-			id, longest = c.items[at].Case.ID, since
+		if it := c.next(); it != nil && since.Seconds()*c.worker.Speed() > stalledTimes*it.Case.Seconds {
+			id, longest = it.Case.ID, since
 		}
 	}
 	return id

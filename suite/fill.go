@@ -24,17 +24,15 @@ func (p *plan) fill(s slot) (items []*item, try int) {
 	case s.grows() && q.opts.Together != "":
 		return p.wholeOnward(s), 1
 	case s.grows():
-		return p.onward(s), 1
+		return p.wholeFiles(s, p.onward(s)), 1
 	case q.opts.Parallel == 1 && q.opts.Divisible && q.opts.Together == "":
 		return p.all(), 1
 	case q.opts.Together != "":
 		return p.whole(s), 1
 	case q.opts.Start > 0:
 		return p.files(s), 1
-	case len(q.backlog.samples) > 0:
-		return p.sampled(s), 1
 	}
-	return p.regular(s), 1
+	return p.wholeFiles(s, p.regular(s)), 1
 }
 
 // retries are the first case to try again that may run on w, and those that go with it. The last try is made
@@ -306,26 +304,6 @@ func (p *plan) ends(s slot, seconds float64, number int) bool {
 		}
 	}
 	return true
-}
-
-// sampled is a slot's share of the samples.
-func (p *plan) sampled(s slot) []*item {
-	if len(p.q.backlog.samples) < samplesLeast*len(p.slots) { // too few to learn from
-		p.q.backlog.samples = nil
-		return p.regular(s)
-	}
-	share := max(int(float64(len(p.q.backlog.samples))*s.w.Speed()/max(p.idleSpeed(), s.w.Speed())+0.5), 1)
-	return slices.Clone(p.q.backlog.samples[:min(share, len(p.q.backlog.samples), chunkCasesMax)])
-}
-
-// idleSpeed is the speed of the slots that have nothing yet.
-func (p *plan) idleSpeed() (speed float64) {
-	for _, s := range p.slots {
-		if s.idle() {
-			speed += s.w.Speed()
-		}
-	}
-	return speed
 }
 
 // idle is how many of the slots that may have work have nothing yet, at least one.

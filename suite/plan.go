@@ -48,7 +48,6 @@ const (
 	chunkSecondsMax = 300
 	chunkCasesMax   = 2000
 	chunkBytesMax   = 160 << 10 // that its cases take in a config: a task has room for 256 KiB, with all else
-	samplesLeast    = 3         // for each slot: fewer are not worth a start
 	wallLeast       = 0.001     // seconds of a chunk that is out
 	guessEvery      = 100 * time.Millisecond
 )
@@ -66,6 +65,14 @@ type slot struct {
 // grows reports whether what the slot runs can run more.
 func (s *slot) grows() bool {
 	return s.queued == 0 && s.last != nil && s.last.grows && !s.last.recalled && !s.anew
+}
+
+// after is the place in the suite after which the cases come that the slot can have; -1 where it can have any.
+func (s *slot) after() int {
+	if s.grows() {
+		return s.last.reach()
+	}
+	return -1
 }
 
 // idle reports whether the slot has nothing to do, or is about to.
@@ -98,10 +105,12 @@ type plan struct {
 	sure   float64 // part of what waits whose time is known
 	waits  float64 // seconds at speed 1 of what waits
 	away   float64 // seconds by which a slot may end off its time, if each gets its share of what waits
+
+	current map[*chunk]*item // the case that each is at, once that was asked for
 }
 
 func newPlan(q *Queue, now time.Time) *plan {
-	p := &plan{q: q, now: now}
+	p := &plan{q: q, now: now, current: map[*chunk]*item{}}
 	for _, w := range q.workers {
 		at := len(p.slots)
 		for range w.slots {

@@ -59,9 +59,7 @@ func New(cases []Case, opts Options) *Queue {
 	}
 	if opts.Divisible {
 		bind(q.verdicts.items, opts.Setups)
-	}
-	if opts.Together == "" && opts.Start == 0 {
-		q.backlog.samples = sample(q.verdicts.items)
+		joinFiles(q.verdicts.items)
 	}
 	return q
 }

@@ -42,7 +42,6 @@ func TestTheSuiteOfTheBenchmarkEndsInTime(t *testing.T) {
 		"unequal workers, first run, opened": {[]float64{1, 0.6, 0.35}, -1, false, 1.12, 0.6},
 		"equal workers, exact history":       {[]float64{1, 1, 1}, 0, true, 1.05, 0},
 		"equal workers, noisy history":       {[]float64{1, 1, 1}, 0.3, false, 1.15, 0},
-		"unequal workers, first run":         {[]float64{1, 0.6, 0.35}, -1, false, 1.15, 0},
 		"unequal workers, known":             {[]float64{1, 0.6, 0.35}, 0, true, 1.05, 0},
 		"unequal workers, speeds not known":  {[]float64{1, 0.6, 0.35}, 0, false, 1.15, 0},
 		"six workers, noisy":                 {[]float64{1, 1, 1, 1, 0.6, 0.5}, 0.3, true, 1.25, 0},
@@ -54,7 +53,7 @@ func TestTheSuiteOfTheBenchmarkEndsInTime(t *testing.T) {
 					list[i].Seconds = truths[list[i].ID].seconds * math.Exp(c.history*math.Sin(float64(i*i)))
 				}
 			}
-			m := &model{q: suite.New(list, suite.Options{Divisible: c.ahead > 0}), cases: truths, workers: machines(0.35, c.speeds...), latency: 0.03}
+			m := &model{q: suite.New(list, suite.Options{Divisible: true}), cases: truths, workers: machines(0.35, c.speeds...), latency: 0.03}
 			if m.ahead = c.ahead; c.ahead > 0 {
 				m.files = 20
 			}
@@ -70,6 +69,21 @@ func TestTheSuiteOfTheBenchmarkEndsInTime(t *testing.T) {
 				t.Errorf("it took %.3f of the ideal, want at most %g", ratio, c.most)
 			}
 		})
+	}
+}
+
+// TestAFirstRunOnUnequalWorkersEndsInTime, on average: by chance the slowest worker may have a long case as its last.
+func TestAFirstRunOnUnequalWorkersEndsInTime(t *testing.T) {
+	t.Parallel()
+	took, ideal := 0.0, 0.0
+	for seed := range uint64(25) {
+		list, truths := randomSuite(seed, 20, 400, 60)
+		m := &model{q: suite.New(list, suite.Options{Divisible: true}), cases: truths, workers: machines(0.35, 1, 0.6, 0.35), latency: 0.03}
+		must.Do(t, m.run())
+		took, ideal = took+m.now, ideal+m.ideal()
+	}
+	if took > 1.15*ideal {
+		t.Errorf("it took %.3f of the ideal", took/ideal)
 	}
 }
 

@@ -165,27 +165,23 @@ func (r rebalance) leave(from, to *slot, slots []slot) (o Order, ok bool) {
 	if !r.q.opts.divisible() || c.Try > 1 || c.keeps.After(r.now) || len(c.left) < spareLeast || c.fresh(to, r.now) {
 		return o, false
 	}
-	o = Order{Release: c.ID}
+	var items []*item
 	over := max(overPart*(1+to.w.Speed()/from.w.Speed()), 1) // even so the idle slot ends first
-	switch whole := c.blind && c.share == all; {
-	case whole && to.grows() && seconds > growLeast:
-		o.Cases = c.beyond(from.free*from.w.Speed()/float64(keepPart*len(slots)), to.last.reach(), r.plan.urgent)
-		if len(o.Cases) > 0 {
-			break
-		}
-		fallthrough
-	case to.grows():
-		o.Cases = c.later(seconds, over, to.last.reach())
-	case whole:
-		o.Cases = c.later(max(seconds, spread(from, slots)), over, -1)
-	default:
-		o.Cases = c.later(seconds, over, -1)
+	whole := c.blind && c.share == all
+	if whole && to.grows() && seconds > growLeast {
+		items = r.plan.wholeFilesOf(c, c.beyond(from.free*from.w.Speed()/float64(keepPart*len(slots)), to.after(), r.plan.urgent), to)
 	}
-	if len(o.Cases) == 0 || !to.grows() && c.takes(o.Cases)/from.w.Speed() < max(divideWorth, to.start()) {
+	if whole && !to.grows() {
+		seconds = max(seconds, spread(from, slots))
+	}
+	if len(items) == 0 {
+		items = r.plan.wholeFilesOf(c, c.later(seconds, over, to.after()), to)
+	}
+	if len(items) == 0 || !to.grows() && c.takes(items)/from.w.Speed() < max(divideWorth, to.start()) {
 		return o, false
 	}
 	c.asked = r.now
-	return o, true
+	return Order{Release: c.ID, Cases: idsOf(items)}, true
 }
 
 // fresh reports whether a chunk that has the whole suite may be over before another slot is of use, where no times are known: an interpreter is
@@ -201,12 +197,9 @@ func (c *chunk) fresh(to *slot, now time.Time) bool {
 }
 
 // takes is how many seconds at speed 1 these cases of a chunk take.
-func (c *chunk) takes(ids []string) (seconds float64) {
-	which := setOf(ids)
-	for it, guess := range c.left {
-		if which[it.Case.ID] {
-			seconds += guess
-		}
+func (c *chunk) takes(items []*item) (seconds float64) {
+	for _, it := range items {
+		seconds += c.left[it]
 	}
 	return seconds
 }
@@ -220,16 +213,16 @@ func (c *chunk) spare() []*item {
 // later are the last cases of a chunk that take so many seconds at speed 1, as far as they come after a place in the suite.
 // One of them may be longer than what is left of that, by the factor over.
 // Where none are worth setting up for again, it leaves as many as the other slot still ends sooner, as when both set up at the same time.
-func (c *chunk) later(seconds, over float64, after int) []string {
+func (c *chunk) later(seconds, over float64, after int) []*item {
 	items := c.last(seconds, over, after)
 	if worth := worthLeaving(items); len(worth) > 0 || len(items) == 0 {
-		return idsOf(worth)
+		return worth
 	}
 	bond := slices.MaxFunc(items, func(a, b *item) int { return cmp.Compare(a.bond, b.bond) }).bond
 	if seconds -= bond / 2; seconds < max(divideWorth, bondPart*bond) {
 		return nil
 	}
-	return idsOf(c.last(seconds, 1, after))
+	return c.last(seconds, 1, after)
 }
 
 // last is later without regard to what cases share.
@@ -246,7 +239,7 @@ func (c *chunk) last(seconds, over float64, after int) (items []*item) {
 
 // beyond are the cases of a chunk that come after those which it does in so many seconds at speed 1, or from the first urgent one on, as far as
 // they come after a place in the suite.
-func (c *chunk) beyond(seconds float64, after int, urgent func(*item) bool) []string {
+func (c *chunk) beyond(seconds float64, after int, urgent func(*item) bool) []*item {
 	items, more := c.spare(), seconds
 	seconds -= c.rest
 	for _, it := range items {
@@ -261,7 +254,7 @@ func (c *chunk) beyond(seconds float64, after int, urgent func(*item) bool) []st
 	if at < 0 {
 		return nil
 	}
-	return idsOf(items[seam(items, at, more):])
+	return items[seam(items, at, more):]
 }
 
 func idsOf(items []*item) []string {

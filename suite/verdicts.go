@@ -24,6 +24,7 @@ type item struct {
 	at      place
 	chunk   ChunkID
 	group   int
+	file    *file
 	strikes int                // chunks that broke off when it was next
 	struck  []labmesh.WorkerID // where
 	losses  int                // chunks that the mesh could not run
@@ -84,6 +85,7 @@ type verdicts struct {
 // add makes a case known.
 func (v *verdicts) add(c Case) *item {
 	it := &item{Result: Result{Case: c}, number: len(v.items)}
+	it.file = &file{[]*item{it}}
 	if c.Skipped != "" {
 		it.at, it.Verdict = settled, labmesh.TestSkipped
 		it.Runs = []Run{{TestCase: labmesh.TestCase{File: c.File, Name: c.Name, Params: c.Params, Verdict: it.Verdict, Message: c.Skipped}}}

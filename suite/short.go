@@ -1,0 +1,111 @@
+package suite
+
+import (
+	"math"
+	"slices"
+
+	"github.com/labmesh/labmesh/estimate"
+)
+
+// Tests often need what those before them in their file have left behind, and nobody has said so. So a short file stays whole.
+
+// partWorth is how many seconds at speed 1 the cases of a file take besides its longest one, at least, if it is to be parted.
+const partWorth = 1.0
+
+// file is cases of one file that come one after the other in the suite.
+type file struct{ items []*item }
+
+// joinFiles tells each case which others are of its file.
+func joinFiles(items []*item) {
+	for i := 1; i < len(items); i++ {
+		if it, before := items[i], items[i-1]; it.Case.File == before.Case.File {
+			it.file = before.file
+			it.file.items = append(it.file.items, it)
+		}
+	}
+}
+
+// byFile sorts cases by their files, which are in the order of the first case of each.
+func byFile(items []*item) (sorted [][]*item) {
+	places := map[*file]int{}
+	for _, it := range items {
+		if _, known := places[it.file]; !known {
+			places[it.file], sorted = len(sorted), append(sorted, nil)
+		}
+		sorted[places[it.file]] = append(sorted[places[it.file]], it)
+	}
+	return sorted
+}
+
+// short reports whether too little is gained by parting a file. It goes by what was seen, not by guesses:
+// a file that proves long while it runs can be parted then.
+func (p *plan) short(f *file) bool {
+	total, longest, seen := 0.0, 0.0, 0
+	for _, it := range f.items {
+		if seconds, known := p.took(it); known {
+			total, longest, seen = total+seconds, max(longest, seconds), seen+1
+		}
+	}
+	if unknown := len(f.items) - seen; unknown > 0 {
+		each := total / float64(max(seen, 1))
+		if seen == 0 {
+			each = p.q.times.Seen(p.q.out.running(0, p.now))
+		}
+		total, longest = total+each*float64(unknown), max(longest, each)
+	}
+	return total-longest < partWorth
+}
+
+// took is how many seconds at speed 1 a case took, or has been running for.
+func (p *plan) took(it *item) (seconds float64, known bool) {
+	if e := p.q.times.Of(it.Case.work()); e.From == estimate.Own {
+		return e.Seconds, true
+	}
+	if c := p.q.out.chunks[it.chunk]; c != nil && p.runs(c) == it {
+		return c.running(0, p.now), true
+	}
+	return 0, it.Verdict != "" // as one that was skipped
+}
+
+// runs is the case that a chunk is at; nil where it has not begun.
+func (p *plan) runs(c *chunk) *item {
+	if p.current[c] == nil && !c.started.IsZero() {
+		p.current[c] = c.next()
+	}
+	return p.current[c]
+}
+
+// wholeFiles adds to the cases for a slot what else waits of their short files. What a chunk has no room for then is left.
+func (p *plan) wholeFiles(s slot, items []*item) []*item {
+	if !p.q.opts.Divisible {
+		return items // nothing could be taken back from a file that proves long
+	}
+	f := &filler{goal: math.Inf(1), room: chunkBytesMax}
+	after := s.after()
+	for _, some := range byFile(items) {
+		of := some[0].file
+		all := slices.DeleteFunc(slices.Clone(of.items), func(it *item) bool { return it.at != waiting || it.number <= after })
+		if len(all) == len(some) || !p.short(of) {
+			f.takeAll(some)
+		} else if !f.takeAll(all) && len(f.items) == 0 {
+			f.takeAll(some)
+		}
+	}
+	return f.items
+}
+
+// wholeFilesOf rounds the cases that a chunk is to leave to a slot: of a short file it leaves all or none.
+func (p *plan) wholeFilesOf(c *chunk, items []*item, to *slot) (whole []*item) {
+	for _, some := range byFile(items) {
+		of := some[0].file
+		if !p.short(of) {
+			whole = append(whole, some...)
+			continue
+		}
+		all := slices.DeleteFunc(slices.Clone(of.items), func(it *item) bool { return it.chunk != c.ID })
+		if _, left := c.left[all[0]]; left && all[0] != p.runs(c) && all[0].number > to.after() && 2*len(some) > len(all) {
+			whole = append(whole, all...)
+		}
+	}
+	return whole
+}

@@ -1,0 +1,45 @@
+package suite_test
+
+import (
+	"testing"
+
+	"github.com/labmesh/labmesh/internal/must"
+	"github.com/labmesh/labmesh/suite"
+)
+
+// TestAShortFileStaysWhole: its tests may build on one another, and little is gained. A long one is parted, also where nobody knew that it is.
+func TestAShortFileStaysWhole(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		files, cases int
+		each, sixth  float64 // seconds of a case, and of the sixth of each file
+		first, later bool    // whether they stay whole in the first run, and when their times are known
+		within       float64 // seconds
+	}{
+		"one file":                 {1, 21, 0.04, 0.04, true, true, 1.5},
+		"one long test among them": {1, 19, 0.005, 5, false, true, 5.7},
+		"a few":                    {7, 30, 0.02, 0.02, true, true, 2.2},
+		"many":                     {60, 12, 0.05, 0.2, true, true, 9.2},
+		"a long file":              {1, 60, 0.2, 0.2, false, false, 4},
+		"a few long tests":         {1, 6, 4, 4, false, false, 9},
+	} {
+		for known, whole := range map[bool]bool{false: c.first, true: c.later} {
+			for _, opened := range []int{0, c.files, 100} {
+				list, truths, _ := withSetUp(c.files, c.cases, 0, c.each)
+				for i := range list {
+					if i%c.cases == 5 {
+						truths[list[i].ID] = truth{seconds: c.sixth}
+					}
+					if list[i].Seconds = 0; known {
+						list[i].Seconds = truths[list[i].ID].seconds
+					}
+				}
+				m := &model{q: suite.New(list, suite.Options{Divisible: true}), cases: truths, workers: machines(0.35, 1, 1, 1, 1, 1, 1), latency: 0.01, files: opened, ahead: 0.35,
+					start: func(string) float64 { return 0 }}
+				if must.Do(t, m.run()); (m.begins == c.files) != whole || m.now > c.within {
+					t.Errorf("%s, times known: %t, opened as %d files: %d pieces of %d files in %.2f s, want them within %g s", name, known, opened, m.begins, c.files, m.now, c.within)
+				}
+			}
+		}
+	}
+}
