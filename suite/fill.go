@@ -24,7 +24,7 @@ func (p *plan) fill(s slot) (items []*item, try int) {
 	case s.grows() && q.opts.Together != "":
 		return p.wholeOnward(s), 1
 	case s.grows():
-		return p.wholeFiles(s, p.onward(s)), 1
+		return p.parts.take(s, p.onward(s)), 1
 	case q.opts.Parallel == 1 && q.opts.Divisible && q.opts.Together == "":
 		return p.all(), 1
 	case q.opts.Together != "":
@@ -32,7 +32,7 @@ func (p *plan) fill(s slot) (items []*item, try int) {
 	case q.opts.Start > 0:
 		return p.files(s), 1
 	}
-	return p.wholeFiles(s, p.regular(s)), 1
+	return p.parts.take(s, p.regular(s)), 1
 }
 
 // retries are the first case to try again that may run on w, and those that go with it. The last try is made

@@ -105,12 +105,11 @@ type plan struct {
 	sure   float64 // part of what waits whose time is known
 	waits  float64 // seconds at speed 1 of what waits
 	away   float64 // seconds by which a slot may end off its time, if each gets its share of what waits
-
-	current map[*chunk]*item // the case that each is at, once that was asked for
+	parts  parting
 }
 
 func newPlan(q *Queue, now time.Time) *plan {
-	p := &plan{q: q, now: now, current: map[*chunk]*item{}}
+	p := &plan{q: q, now: now, parts: parting{q, now, map[*chunk]*item{}}}
 	for _, w := range q.workers {
 		at := len(p.slots)
 		for range w.slots {

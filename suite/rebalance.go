@@ -169,13 +169,13 @@ func (r rebalance) leave(from, to *slot, slots []slot) (o Order, ok bool) {
 	over := max(overPart*(1+to.w.Speed()/from.w.Speed()), 1) // even so the idle slot ends first
 	whole := c.blind && c.share == all
 	if whole && to.grows() && seconds > growLeast {
-		items = r.plan.wholeFilesOf(c, c.beyond(from.free*from.w.Speed()/float64(keepPart*len(slots)), to.after(), r.plan.urgent), to)
+		items = r.plan.parts.leave(c, c.beyond(from.free*from.w.Speed()/float64(keepPart*len(slots)), to.after(), r.plan.urgent), to)
 	}
 	if whole && !to.grows() {
 		seconds = max(seconds, spread(from, slots))
 	}
 	if len(items) == 0 {
-		items = r.plan.wholeFilesOf(c, c.later(seconds, over, to.after()), to)
+		items = r.plan.parts.leave(c, c.later(seconds, over, to.after()), to)
 	}
 	if len(items) == 0 || !to.grows() && c.takes(items)/from.w.Speed() < max(divideWorth, to.start()) {
 		return o, false

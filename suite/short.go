@@ -3,6 +3,7 @@ package suite
 import (
 	"math"
 	"slices"
+	"time"
 
 	"github.com/labmesh/labmesh/estimate"
 )
@@ -37,9 +38,16 @@ func byFile(items []*item) (sorted [][]*item) {
 	return sorted
 }
 
+// parting decides which files may be parted now.
+type parting struct {
+	q       *Queue
+	now     time.Time
+	current map[*chunk]*item // the case that each is at, once that was asked for
+}
+
 // short reports whether too little is gained by parting a file. It goes by what was seen, not by guesses:
 // a file that proves long while it runs can be parted then.
-func (p *plan) short(f *file) bool {
+func (p *parting) short(f *file) bool {
 	total, longest, seen := 0.0, 0.0, 0
 	for _, it := range f.items {
 		if seconds, known := p.took(it); known {
@@ -57,7 +65,7 @@ func (p *plan) short(f *file) bool {
 }
 
 // took is how many seconds at speed 1 a case took, or has been running for.
-func (p *plan) took(it *item) (seconds float64, known bool) {
+func (p *parting) took(it *item) (seconds float64, known bool) {
 	if e := p.q.times.Of(it.Case.work()); e.From == estimate.Own {
 		return e.Seconds, true
 	}
@@ -68,15 +76,15 @@ func (p *plan) took(it *item) (seconds float64, known bool) {
 }
 
 // runs is the case that a chunk is at; nil where it has not begun.
-func (p *plan) runs(c *chunk) *item {
+func (p *parting) runs(c *chunk) *item {
 	if p.current[c] == nil && !c.started.IsZero() {
 		p.current[c] = c.next()
 	}
 	return p.current[c]
 }
 
-// wholeFiles adds to the cases for a slot what else waits of their short files. What a chunk has no room for then is left.
-func (p *plan) wholeFiles(s slot, items []*item) []*item {
+// take adds to the cases for a slot what else waits of their short files. What a chunk has no room for then is left.
+func (p *parting) take(s slot, items []*item) []*item {
 	if !p.q.opts.Divisible {
 		return items // nothing could be taken back from a file that proves long
 	}
@@ -94,8 +102,8 @@ func (p *plan) wholeFiles(s slot, items []*item) []*item {
 	return f.items
 }
 
-// wholeFilesOf rounds the cases that a chunk is to leave to a slot: of a short file it leaves all or none.
-func (p *plan) wholeFilesOf(c *chunk, items []*item, to *slot) (whole []*item) {
+// leave rounds the cases that a chunk is to leave to a slot: of a short file it leaves all or none.
+func (p *parting) leave(c *chunk, items []*item, to *slot) (whole []*item) {
 	for _, some := range byFile(items) {
 		of := some[0].file
 		if !p.short(of) {
