@@ -58,6 +58,9 @@ type ChunkConfig struct {
 // NothingMore is no case. A chunk is asked to give it back when nothing more will come: one that waits for that ends.
 const NothingMore = "::"
 
+// RootVariable, in the env of a task with a bundle, says what the copy of that is to be called. It is no field: older workers would refuse that.
+const RootVariable = "MESH_TEST_ROOT"
+
 // Share is a part of a suite that follows from the ids of its cases alone: in part
 // Part of Parts, counted from 0, are those whose CRC-32 (IEEE) leaves that remainder.
 type Share struct {

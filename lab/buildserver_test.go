@@ -1,6 +1,7 @@
 package lab_test
 
 import (
+	"fmt"
 	"net/http/httptest"
 	"os"
 	"os/exec"
@@ -27,13 +28,12 @@ echo "<testsuite><testcase name='one'>$(cat "$GATE/verdict")</testcase></testsui
 func TestAJobThatRunsAgainTakesUpItsSuite(t *testing.T) {
 	t.Parallel()
 	n := start(t, lab.Config{Nodes: 1}).Nodes[0]
-	dir, gate := t.TempDir(), t.TempDir()
-	must.Do(t, os.WriteFile(filepath.Join(dir, "check.sh"), []byte(gatedTest), 0o600))
+	gate := t.TempDir()
 	read := func(name string) string {
 		text, _ := os.ReadFile(filepath.Join(gate, name)) // it may not be there yet
 		return string(text)
 	}
-	for _, try := range []struct {
+	for i, try := range []struct {
 		what         string
 		flags        []string
 		await        string         // in its output, before the signal or the verdict
@@ -50,9 +50,12 @@ func TestAJobThatRunsAgainTakesUpItsSuite(t *testing.T) {
 		{what: "finds it passed", verdict: "<failure/>", starts: 3, says: "do not run again"},
 		{what: "has other settings", flags: []string{"--env", "PYTHON=2"}, verdict: "ok", starts: 4},
 	} {
+		dir := filepath.Join(t.TempDir(), fmt.Sprint("job@", i)) // as Jenkins calls its work spaces
+		must.Do(t, os.Mkdir(dir, 0o700))
+		must.Do(t, os.WriteFile(filepath.Join(dir, "check.sh"), []byte(gatedTest), 0o600))
 		must.Do(t, os.WriteFile(filepath.Join(gate, "verdict"), nil, 0o600))
 		out := must.Get(os.Create(filepath.Join(gate, "out")))(t)
-		job := n.Command(within(t, 3*time.Minute), append([]string{"test", "--resume", "run 1", "--env", "GATE=" + gate, "--command", "sh {file} {junit}", "check.sh"}, try.flags...)...)
+		job := n.Command(within(t, 3*time.Minute), append([]string{"test", "--resume", "run 1", "--label", "repository=app", "--env", "GATE=" + gate, "--command", "sh {file} {junit}", "check.sh"}, try.flags...)...)
 		job.Dir, job.Stdout, job.Stderr, job.Env = dir, out, out, append(job.Env, "GITHUB_ACTIONS=true", "GITHUB_STEP_SUMMARY=", "BUILDKITE=")
 		must.Do(t, job.Start())
 		until(t, 2*time.Minute, "the job that "+try.what, func() bool { return len(read("starts")) >= try.starts && strings.Contains(read("out"), try.await) })

@@ -39,3 +39,29 @@ func TestASuiteFindsWhatWasBuiltHere(t *testing.T) {
 		t.Errorf("%v\n%s", err, out)
 	}
 }
+
+// TestTheRootOfASuiteIsCalledAsHere, whatever runs its tests.
+func TestTheRootOfASuiteIsCalledAsHere(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("python3"); err != nil {
+		t.Skip("no python3")
+	}
+	n, dir := start(t, lab.Config{Nodes: 1}).Nodes[0], filepath.Join(t.TempDir(), "my-tool")
+	must.Do(t, os.Mkdir(dir, 0o700))
+	for name, text := range map[string]string{
+		"test_a.py": "import os, unittest\nclass T(unittest.TestCase):\n    def test_root(self): self.assertEqual(os.listdir('..'), ['my-tool'])\n",
+		"go.mod":    "module a\n",
+		"a_test.go": "package a\nimport (\"os\"; \"path/filepath\"; \"testing\")\n" +
+			`func TestRoot(t *testing.T) { if dir, _ := os.Getwd(); filepath.Base(dir) != "my-tool" { t.Error(dir) } }`,
+		"check.sh": `test -f ../my-tool/go.mod && echo '<testsuite><testcase name="root"/></testsuite>' >"$1"`,
+	} {
+		must.Do(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+	}
+	for _, args := range [][]string{{"test_a.py"}, {"./..."}, {"--command", "sh {file} {junit}", "check.sh"}} {
+		cmd := n.Command(within(t, 3*time.Minute), append([]string{"test", "--bundle", "."}, args...)...)
+		cmd.Dir = dir
+		if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "1 passed") {
+			t.Errorf("%q: %v\n%s", args, err, out)
+		}
+	}
+}

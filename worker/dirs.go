@@ -28,9 +28,6 @@ const (
 	dirMode     = 0o700
 )
 
-// Work is where the attempt's program runs unless its config says otherwise.
-func (a Attempt) Work() string { return filepath.Join(a.Dir, workName) }
-
 // Tmp is the attempt's directory for files that this process and its programs share.
 func (a Attempt) Tmp() string { return filepath.Join(a.Dir, tmpName) }
 

@@ -66,7 +66,10 @@ func unpack(ctx context.Context, files Files, a Attempt) (o labmesh.Outcome, fai
 	}
 	bounded, cancel := context.WithTimeout(ctx, unpackMax)
 	defer cancel()
-	err := errors.Join(a.Owner.withhold(a.Work()), emptied(a.Work()))
+	err := a.nameWork()
+	if err == nil {
+		err = errors.Join(a.Owner.withhold(a.Work()), emptied(a.Work()))
+	}
 	if err == nil {
 		err = files.Unpack(bounded, id, a.Work())
 	}
@@ -244,7 +247,7 @@ func (r *run) clear(o labmesh.Outcome) {
 	dir := attemptDir(r.w.cfg.Dir, keyOf(&r.task))
 	var err error
 	if r.task.Spec.Bundle != "" {
-		err = os.RemoveAll(filepath.Join(dir, workName))
+		err = removeWork(dir)
 	}
 	if o.Outputs != nil {
 		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, keepName)))

@@ -83,11 +83,12 @@ type busy struct {
 	keeps  bool
 	fails  bool
 	saw    string // what it found in its work directory
+	in     string // which that was
 }
 
 func (b *busy) Run(ctx context.Context, a worker.Attempt) labmesh.Outcome {
 	in, _ := os.ReadFile(filepath.Join(a.Work(), "input"))
-	b.saw = string(in)
+	b.saw, b.in = string(in), a.Work()
 	a.Output.Write(output.Stdout, []byte(strings.Repeat("x", b.prints)))
 	if err := os.WriteFile(filepath.Join(a.Work(), "report.xml"), nil, 0o600); err != nil {
 		return labmesh.Outcome{Cause: labmesh.CauseSpawn, Error: err.Error()}
@@ -155,6 +156,26 @@ func TestBundleIsThereAndItsCopyGoesWithTheAttempt(t *testing.T) {
 	}
 	if _, err := os.Stat(filepath.Join(dir, "work")); err == nil {
 		t.Error("the copy of the bundle is still there")
+	}
+}
+
+// TestTheCopyOfABundleIsCalledAsTheTaskAsks, where that is a plain name.
+func TestTheCopyOfABundleIsCalledAsTheTaskAsks(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]string{
+		"my-app 2.0": "named/my-app 2.0", "tmp": "named/tmp", ".dotfiles": "named/.dotfiles", "größe": "named/größe",
+		"": "work", ".": "work", "..": "work", "../../x": "work", "/etc": "work", "a:b": "work", "a[1]": "work", strings.Repeat("𝒜", 64): "work",
+	} {
+		s, r := &shelf{}, &busy{}
+		o, _, dir := once(t, s, r, labmesh.Spec{Bundle: anyBundle, Artifacts: []string{"*.xml"}, Env: map[string]string{labmesh.RootVariable: name}})
+		if !o.OK || r.saw != "given" || r.in != filepath.Join(dir, want) || o.Outputs == nil {
+			t.Errorf("%q: saw %q in %s: %+v", name, r.saw, r.in, o)
+		}
+		for _, left := range []string{"work", "named"} {
+			if _, err := os.Lstat(filepath.Join(dir, left)); err == nil {
+				t.Errorf("%q: %s is still there", name, left)
+			}
+		}
 	}
 }
 

@@ -73,13 +73,12 @@ func included(root string) string {
 	return fmt.Sprintf("-%.6x", sum.Sum(nil))
 }
 
-// through is the path of the work directory by a link to its attempt's directory. It is no link itself, which
-// filepath.Walk and find would not enter. Older nodes left links to the work directory.
+// through is the path of the work directory by a link to its attempt's directory. Older nodes left links to the work directory.
 func through(link string) string {
 	if to, err := os.Readlink(link); err == nil && filepath.Base(to) == workName {
 		return link
 	}
-	return filepath.Join(link, workName)
+	return workIn(link)
 }
 
 // workBehind is the work directory that a link stands for; "" where it is no link.
@@ -88,7 +87,7 @@ func workBehind(link string) string {
 	if err != nil || filepath.Base(to) == workName {
 		return to
 	}
-	return filepath.Join(to, workName)
+	return workIn(to)
 }
 
 // clearPlaces takes away links to attempts that are gone, as a node that was killed leaves them.

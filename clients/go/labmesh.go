@@ -265,6 +265,7 @@ const (
 	RoleOperator        = now.RoleOperator
 	RoleSubmitter       = now.RoleSubmitter
 	RoleWorker          = now.RoleWorker
+	RootVariable        = now.RootVariable
 	Running             = now.Running
 	SandboxBubble       = now.SandboxBubble
 	SandboxNoNetwork    = now.SandboxNoNetwork

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/cmd/labmesh/detect"
@@ -89,6 +90,13 @@ func setUnlessGiven(task *labmesh.Spec, name, value string) {
 	env := map[string]string{name: value}
 	maps.Copy(env, task.Env)
 	task.Env = env
+}
+
+// nameThere has the copies of a suite be called as their root is here, unless --env says otherwise.
+func nameThere(task *labmesh.Spec, root string) {
+	if name := filepath.Base(root); utf8.ValidString(name) {
+		setUnlessGiven(task, labmesh.RootVariable, name)
+	}
 }
 
 // findThere has the tasks of a suite find packages in these directories of it. It says so.

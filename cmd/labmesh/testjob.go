@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"maps"
 
 	"github.com/spf13/pflag"
 
@@ -65,7 +66,8 @@ func (r *testRun) submit(ctx context.Context, spec labmesh.Spec) (reply api.Subm
 // The tries have numbered idempotency keys, so two jobs that come at once get one suite. The keys depend on the files and the
 // settings, so that no job of a matrix reports the results of another.
 func (r *testRun) resume(ctx context.Context, spec labmesh.Spec, job suiterun.Job) (api.SubmitReply, error) {
-	job.Suite, job.Recent = "", nil // they differ with each checkout
+	job.Suite, job.Recent, job.Task.Env = "", nil, maps.Clone(job.Task.Env) // they differ with each checkout
+	delete(job.Task.Env, labmesh.RootVariable)
 	same, err := json.Marshal([]any{r.f.resume, spec.Name, job})
 	if err != nil {
 		return api.SubmitReply{}, fmt.Errorf("encode the suite: %w", err)

@@ -491,7 +491,7 @@ def settle_names(items, plugin, File):
 
 def places_of(plan: dict, here: str) -> "list[tuple[str, str]]":
     """The directories that are others in each run, and what ids call them. Each comes before those that hold it."""
-    above = [(os.path.normpath(os.path.join(here, up)), up) for up in ("..", "../..")]
+    above = [(os.path.normpath(os.path.join(here, up)), up) for up in ("..", "../..", "../../..")]
     return [(here, "."), (plan["temp"], "$TMPDIR")] + above
 
 

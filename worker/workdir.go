@@ -1,0 +1,54 @@
+package worker
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"regexp"
+
+	"github.com/labmesh/labmesh"
+)
+
+// namedName holds a work directory that is called as its task asks. The one called workName is a link to that then.
+// It is this process's, so that no program of an [Owner] can put another in its place.
+const (
+	namedName = "named"
+	namedMode = 0o755 // Python lists it to import the work directory as a package
+)
+
+// plainName matches names that mean nothing more in a path, in a list of paths or in a pattern.
+var plainName = regexp.MustCompile(`^\.?[\pL\pN_][\pL\pM\pN_.+@ -]{0,60}$`)
+
+// Work is where the attempt's program runs unless its config says otherwise.
+func (a Attempt) Work() string { return workIn(a.Dir) }
+
+// workIn is the work directory in that of an attempt. It is no link itself, which filepath.Walk and find would not enter.
+func workIn(dir string) string {
+	work := filepath.Join(dir, workName)
+	if to, err := os.Readlink(work); err == nil {
+		return filepath.Join(dir, namedName, filepath.Base(to))
+	}
+	return work
+}
+
+// nameWork gives the work directory the name that the task asks for, before anything is in it. Where that is no plain name, or
+// the system makes no links, it keeps its own.
+func (a Attempt) nameWork() error {
+	name, work := a.Task.Spec.Env[labmesh.RootVariable], filepath.Join(a.Dir, workName)
+	if !plainName.MatchString(name) {
+		return nil
+	}
+	to := filepath.Join(namedName, name)
+	if err := removeWork(a.Dir); err != nil { // an earlier life of this worker may have begun
+		return err
+	}
+	if os.Symlink(to, work) != nil {
+		return os.Mkdir(work, dirMode)
+	}
+	return errors.Join(os.MkdirAll(filepath.Join(a.Dir, to), dirMode), os.Chmod(filepath.Join(a.Dir, namedName), namedMode))
+}
+
+// removeWork removes the work directory from that of an attempt.
+func removeWork(dir string) error {
+	return errors.Join(os.RemoveAll(filepath.Join(dir, namedName)), os.RemoveAll(filepath.Join(dir, workName)))
+}
