@@ -53,7 +53,8 @@ func (p *plan) splits(g *group, goal float64, files int) bool {
 	if !p.tells(g) {
 		return len(g.waiting) >= blindCases && files < p.pieces && !slices.ContainsFunc(g.waiting, func(it *item) bool { return it.Case.Leaves })
 	}
-	return len(g.waiting) > 1 && g.seconds > goal && g.seconds-g.start > splitStarts*g.start
+	cases := g.seconds - g.start
+	return g.seconds > goal && cases > splitStarts*g.start && cases-g.longest() >= partWorth
 }
 
 // tells reports whether it is known how long the cases of a file take: of most of them, or from others that ended.

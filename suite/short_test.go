@@ -43,3 +43,19 @@ func TestAShortFileStaysWhole(t *testing.T) {
 		}
 	}
 }
+
+// TestAShortPackageStaysWhole, however soon it starts.
+func TestAShortPackageStaysWhole(t *testing.T) {
+	t.Parallel()
+	for seconds, chunks := range map[float64]int{0.15: 1, 0.5: 2} {
+		list := casesOf("a", "b", "c", "d", "e", "f")
+		for i := range list {
+			list[i].Seconds, list[i].Start = seconds, 0.1
+		}
+		q := suite.New(list, suite.Options{Start: 0.1, Overhead: 0.05})
+		q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 2, Speed: 1}})
+		if orders := q.Next(start); len(orders) != chunks {
+			t.Errorf("tests of %g s: %d chunks", seconds, len(orders))
+		}
+	}
+}
