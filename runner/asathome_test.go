@@ -370,3 +370,18 @@ func TestSnapshotsOfOtherTestsAreNotUnused(t *testing.T) {
 		}
 	}
 }
+
+// TestTMPDIROutlastsATestThatRemovesEmptyDirectories, as /tmp does, which is never empty.
+func TestTMPDIROutlastsATestThatRemovesEmptyDirectories(t *testing.T) {
+	t.Parallel()
+	b := newBed(t)
+	a := b.attempt(t, map[string]string{"test_a.py": `import os, tempfile, unittest
+class T(unittest.TestCase):
+    def test_twice(self):
+        for _ in 1, 2: os.removedirs(tempfile.mkdtemp())
+`}, suite.Config{Framework: suite.Unittest, Cases: ids("test_a.py::T::test_twice")})
+	must.Do(t, os.Symlink(must.Get(os.MkdirTemp(b.dir, "t"))(t), filepath.Join(a.Dir, "TMPDIR"))) // as a worker does
+	if c := b.run(t, a); c.result.Passed != 1 {
+		t.Errorf("%v", c.cases)
+	}
+}

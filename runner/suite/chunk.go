@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -36,6 +37,7 @@ const (
 	ownDir        = "labmesh-suite" // in the one for temporary files: plans, events and plugins
 	collectedName = "collected.jsonl"
 	junitName     = "junit.xml"
+	anchorName    = ".labmesh" // in TMPDIR, which os.removedirs and rmdir -p would remove when it is empty
 )
 
 // grace is how long an interpreter that is to be killed has to end by itself.
@@ -79,6 +81,9 @@ func Run(ctx context.Context, m Machine, a worker.Attempt, conf Config) (labmesh
 
 func newChunk(m Machine, a worker.Attempt, conf Config) (*chunk, error) {
 	if err := a.Share(ownDir); err != nil {
+		return nil, fmt.Errorf("make the chunk's directory: %w", err)
+	}
+	if err := os.Mkdir(filepath.Join(a.TMPDIR(), anchorName), 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, fmt.Errorf("make the chunk's directory: %w", err)
 	}
 	c := &chunk{m: m, a: a, conf: conf, dir: newWorkDir(a), label: string(conf.Framework), quarantine: map[string]bool{}, ended: map[string]bool{}, counts: map[labmesh.TestVerdict]int{}, released: map[string]bool{}, starts: starts{}, turn: &turn{}}
