@@ -1,6 +1,9 @@
 package labmesh
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
 // What the config of a task may hold, by its kind; that of a benchmark is in bench. taskconfig says what makes sense.
 
@@ -57,6 +60,13 @@ type ChunkConfig struct {
 
 // NothingMore is no case. A chunk is asked to give it back when nothing more will come: one that waits for that ends.
 const NothingMore = "::"
+
+// WholeFile is no case either. Among cases that a chunk is to give back, it says that those of the file of a case go all or none:
+// the chunk may have come to them meanwhile.
+func WholeFile(id string) string {
+	file, _, _ := strings.Cut(id, "::")
+	return file + "::"
+}
 
 // RootVariable, in the env of a task with a bundle, says what the copy of that is to be called. It is no field: older workers would refuse that.
 const RootVariable = "MESH_TEST_ROOT"

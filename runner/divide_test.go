@@ -98,13 +98,20 @@ func TestReleasedCasesAreLeftToOthers(t *testing.T) {
 				for _, i := range want {
 					released = append(released, all[i])
 				}
-				giveBack(t, framework, tree, all, released)
+				giveBack(t, framework, tree, all, released, released)
 			})
 		}
 	}
 }
 
-func giveBack(t *testing.T, framework suite.Framework, tree map[string]string, all, want []string) {
+// TestAFileThatIsToGoWholeStaysOnceItHasBegun: its tests may build on one another.
+func TestAFileThatIsToGoWholeStaysOnceItHasBegun(t *testing.T) {
+	t.Parallel()
+	tree, all := divisible(suite.Unittest, 3, 3)
+	giveBack(t, suite.Unittest, tree, all, append(slices.Clone(all[1:6]), labmesh.WholeFile(all[0]), labmesh.WholeFile(all[3])), all[3:6])
+}
+
+func giveBack(t *testing.T, framework suite.Framework, tree map[string]string, all, asked, want []string) {
 	t.Helper()
 	b := newBed(t)
 	a := b.attempt(t, tree, suite.Config{Framework: framework, Cases: all})
@@ -114,7 +121,7 @@ func giveBack(t *testing.T, framework suite.Framework, tree map[string]string, a
 			return
 		}
 		go func() { // while the first test waits
-			given <- work.Release(t.Context(), append([]string{"no such", all[0]}, want...))
+			given <- work.Release(t.Context(), append([]string{"no such", all[0]}, asked...))
 			if err := os.WriteFile(filepath.Join(a.Work(), "on"), nil, 0o600); err != nil {
 				t.Error(err)
 			}

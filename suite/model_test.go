@@ -88,9 +88,12 @@ func (r *running) give(ids []string) (given []string) {
 	if r.over || !r.begun {
 		return nil
 	}
-	keep := min(r.done+1, len(r.Cases))
+	keep, stays := min(r.done+1, len(r.Cases)), map[string]bool{}
+	for _, c := range r.Cases[:keep] {
+		stays[c.File] = stays[c.File] || slices.Contains(ids, c.ID) && slices.Contains(ids, labmesh.WholeFile(c.ID))
+	}
 	r.Cases = append(slices.Clone(r.Cases[:keep]), slices.DeleteFunc(slices.Clone(r.Cases[keep:]), func(c suite.Case) bool {
-		if !slices.Contains(ids, c.ID) {
+		if !slices.Contains(ids, c.ID) || stays[c.File] {
 			return false
 		}
 		given = append(given, c.ID)

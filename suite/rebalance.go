@@ -181,7 +181,7 @@ func (r rebalance) leave(from, to *slot, slots []slot) (o Order, ok bool) {
 		return o, false
 	}
 	c.asked = r.now
-	return Order{Release: c.ID, Cases: idsOf(items)}, true
+	return Order{Release: c.ID, Cases: r.plan.parts.ask(items)}, true
 }
 
 // fresh reports whether a chunk that has the whole suite may be over before another slot is of use, where no times are known: an interpreter is

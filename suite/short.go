@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/estimate"
 )
 
@@ -116,4 +117,14 @@ func (p *parting) leave(c *chunk, items []*item, to *slot) (whole []*item) {
 		}
 	}
 	return whole
+}
+
+// ask is what a chunk is asked for that is to leave cases.
+func (p *parting) ask(items []*item) (ids []string) {
+	for _, some := range byFile(items) {
+		if ids = append(ids, idsOf(some)...); p.short(some[0].file) {
+			ids = append(ids, labmesh.WholeFile(some[0].Case.ID))
+		}
+	}
+	return ids
 }

@@ -59,3 +59,23 @@ func TestAShortPackageStaysWhole(t *testing.T) {
 		}
 	}
 }
+
+// TestAShortFileStaysWithTheChunkThatHasComeToIt while it was asked for that file.
+func TestAShortFileStaysWithTheChunkThatHasComeToIt(t *testing.T) {
+	t.Parallel()
+	for _, latency := range []float64{0.05, 0.1, 0.2, 0.3, 0.5} {
+		for _, files := range []int{6, 12, 30} {
+			for _, each := range []float64{0.012, 0.04, 0.08} {
+				list, truths, _ := withSetUp(files, 10, 0, each)
+				for i := range list {
+					list[i].Seconds = 0
+				}
+				m := &model{q: suite.New(list, suite.Options{Divisible: true}), cases: truths, workers: machines(0.35, 1, 1, 1), latency: latency, files: 100, ahead: 0.35,
+					start: func(string) float64 { return 0 }}
+				if must.Do(t, m.run()); m.begins != files {
+					t.Errorf("tests of %g s, asking takes %g s: %d pieces of %d files", each, latency, m.begins, files)
+				}
+			}
+		}
+	}
+}

@@ -351,4 +351,5 @@ var (
 	RefuseField    = now.RefuseField
 	Sandboxes      = now.Sandboxes
 	Signals        = now.Signals
+	WholeFile      = now.WholeFile
 )

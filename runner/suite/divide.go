@@ -116,7 +116,7 @@ func (d *division) divide(t *tailer, s *session, g *change) []string {
 		d.dismiss(f)
 		return nil
 	}
-	may := s.spares
+	may := s.sparesOf(g.cases)
 	switch {
 	case g.next:
 		may = s.prefers
@@ -193,6 +193,22 @@ func (s *session) waits() bool { return len(s.ahead) == 1 && s.ahead[0] == "" }
 // spares reports whether a case can be given back.
 func (s *session) spares(id string) bool {
 	return s.goesOn() && s.cases[id] && !s.c.ended[id] && s.running != id && !slices.Contains(s.ahead, id)
+}
+
+// sparesOf is spares for cases that are asked for at once. Of a file that is to go whole it keeps all where it keeps one.
+func (s *session) sparesOf(asked []string) func(id string) bool {
+	whole, kept := map[string]bool{}, map[string]bool{}
+	for _, id := range asked {
+		if file := labmesh.WholeFile(id); id == file {
+			whole[file] = true
+		} else if !s.spares(id) {
+			kept[file] = true
+		}
+	}
+	return func(id string) bool {
+		file := labmesh.WholeFile(id)
+		return s.spares(id) && (!whole[file] || !kept[file])
+	}
 }
 
 // takes reports whether a case will be run here, if need be besides those that are: who asks again has not heard the answer.
