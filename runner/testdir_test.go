@@ -44,6 +44,16 @@ func TestTestsBeginWhereTheCommandWasTyped(t *testing.T) {
 	}
 }
 
+func TestPytestHasTheRootdirThatWasNamed(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	tree := map[string]string{"api/tests/test_a.py": "def test_a(request): assert request.node.nodeid == 'test_a.py::test_a'\n"}
+	c := runIn(t, "api", tree, suite.Config{Framework: suite.Pytest, Args: ids("--rootdir=api/tests"), Cases: ids("api/tests/test_a.py::test_a")})
+	if c.verdicts() != "api/tests/test_a.py::test_a passed\n" {
+		t.Errorf("%s%+v", c.verdicts(), c.outcome)
+	}
+}
+
 func TestTestsBeginInADirectoryThatWasNotSent(t *testing.T) {
 	t.Parallel()
 	needPytest(t)

@@ -49,7 +49,7 @@ var pytestOptions = map[string]pytestOption{
 	"--dist": {kind: spread, value: true}, "-d": {kind: spread}, "--tx": {kind: spread, value: true}, "--maxschedchunk": {kind: spread, value: true},
 
 	"--ignore": {kind: located, value: true}, "--ignore-glob": {kind: located, value: true}, "--deselect": {kind: located, value: true}, "--confcutdir": {kind: located, value: true},
-	"-c": {kind: located, value: true}, "--config-file": {kind: located, value: true}, "--cov-config": {kind: located, value: true},
+	"-c": {kind: located, value: true}, "--config-file": {kind: located, value: true}, "--cov-config": {kind: located, value: true}, "--rootdir": {kind: located, value: true},
 
 	"-k": {value: true}, "-m": {value: true}, "-p": {value: true}, "-o": {value: true}, "--override-ini": {value: true}, "-W": {value: true}, "--max-warnings": {value: true}, "-q": {}, "-s": {}, "-l": {},
 	"-r": {kind: ours, value: true}, "-v": {kind: ours}, "--verbose": {kind: ours},
@@ -60,7 +60,6 @@ var pytestOptions = map[string]pytestOption{
 	"--lfnf": {kind: ours, value: true}, "--last-failed-no-failures": {kind: ours, value: true},
 	"--setup-only": {refused, false, noTests}, "--setup-plan": {refused, false, noTests}, "--fixtures": {refused, false, noTests}, "--funcargs": {refused, false, noTests}, "--fixtures-per-test": {refused, false, noTests},
 	"--markers": {refused, false, noTests}, "--cache-show": {refused, false, noTests}, "--version": {refused, false, noTests}, "-V": {refused, false, noTests}, "--help": {refused, false, noTests}, "-h": {refused, false, noTests},
-	"--rootdir": {refused, true, "tests are called as seen from the root of what goes to the workers: --bundle names another"},
 }
 
 // distUnits are what the values of --dist keep together. Of a group, most tests are in one file.
@@ -117,6 +116,10 @@ func takeArgs(a *app, f *testFlags, p *testPlan) error {
 			warnings = w.value
 		case "--junitxml", "--junit-xml":
 			junit = w.value
+		case "--rootdir":
+			if !filepath.IsLocal(p.FromRoot(w.value)) {
+				return usagef("--rootdir %s: it is outside of what goes to the workers: --bundle names another root", w.value)
+			}
 		case "--snapshot-update":
 			if f.shards == "" {
 				f.shards = "1"

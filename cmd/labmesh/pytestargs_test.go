@@ -37,6 +37,7 @@ func TestArgumentsOfPytest(t *testing.T) {
 		"--cov slow --cov --durations=0": {"--cov=sub/slow --cov", func(f *testFlags) bool { return f.durations > 1e6 }},
 		"--snapshot-update":              {"--snapshot-update", func(f *testFlags) bool { return f.shards == "1" }},
 		"--ignore-glob=s?ow":             {"--ignore-glob=sub/s?ow", func(*testFlags) bool { return true }},
+		"--rootdir . --rootdir=..":       {"--rootdir=sub --rootdir=.", func(*testFlags) bool { return true }},
 		"--lf --lfnf=none":               {"", func(f *testFlags) bool { return f.choice.LastFailed && f.choice.OrNone }},
 		"--ff --new-first":               {"", func(f *testFlags) bool { return f.choice.FailedFirst && f.choice.NewFirst }},
 		"-k -x --own=1 word -Werror":     {"-k -x --own=1 word -Werror", func(f *testFlags) bool { return !f.failFast }},
@@ -54,6 +55,7 @@ func TestArgumentsOfPytest(t *testing.T) {
 	for given, says := range map[string]string{
 		"--pdb": "run that one test here", "--sw": "--fail-fast", "--maxfail=many": "a number", "--maxfail": "a value", "--fixtures": "pytest itself",
 		"--dist loadfiel": "loadfile, loadgroup", "-n many": "a number, auto, or logical", "--lfnf=some": "all or none", "--lf=0": "no value",
+		"--rootdir=../..": "--bundle",
 	} {
 		p := testPlan{Suite: detect.Suite{Framework: suiterun.Pytest, Root: root, Args: strings.Fields(given)}}
 		if err := takeArgs(new(app), &testFlags{}, &p); err == nil || !strings.Contains(err.Error(), says) {

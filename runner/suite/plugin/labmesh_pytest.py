@@ -612,7 +612,7 @@ def keep_rewritten(pytest, helpers, plan):
 
 
 # Options whose paths come as seen from the root; cmd/labmesh/pytestargs.go writes them so.
-LOCATED = re.compile(r"(-c|--(?:ignore|ignore-glob|confcutdir|config-file|cov|cov-config)=)(.+)")
+LOCATED = re.compile(r"(-c|--(?:ignore|ignore-glob|confcutdir|rootdir|config-file|cov|cov-config)=)(.+)")
 
 
 def arguments(plan: dict, helpers: "ModuleType") -> "list[str]":
