@@ -21,7 +21,7 @@ import (
 // from before it reads the file until it has said which does.
 const releasedName = "released"
 
-// lockPatience is how long the interpreter may hold the lock: it does for microseconds.
+// lockPatience is how long one look waits for the lock. The interpreter has it for microseconds, unless it collects garbage just then.
 const lockPatience = 50 * time.Millisecond
 
 // change asks a chunk that runs to give cases back, or to take some on.
@@ -88,7 +88,24 @@ func (d *divider) look() {
 	case d.s.done || d.open.ctx.Err() != nil:
 		d.none()
 	case d.s.ahead != nil:
-		d.open.agreed <- d.s.c.work.divide(d.t, d.s, d.open)
+		d.answer()
+	}
+}
+
+// answer leaves the request to the next look where the interpreter has the lock: a chunk that has refused is not asked again.
+func (d *divider) answer() {
+	c := d.s.c
+	f, err := c.a.OpenShared(c.file(releasedName), os.O_WRONLY|os.O_APPEND)
+	if err != nil {
+		d.none()
+		return
+	}
+	defer f.Close()
+	switch locked, err := lock(f); {
+	case err != nil || locked && d.t.next(d.s.line) != nil:
+		d.none()
+	case locked:
+		d.open.agreed <- c.work.divide(f, d.s, d.open)
 		d.open = nil
 	}
 }
@@ -101,17 +118,9 @@ func (d *divider) none() {
 	}
 }
 
-// divide changes what is to be run while s watches the interpreter by the events that t reads. It returns the cases
+// divide changes what is to be run while f is locked and s has seen all events. It returns the cases
 // that the interpreter does not run, or the ones that it does, as was asked.
-func (d *division) divide(t *tailer, s *session, g *change) []string {
-	f, err := d.c.a.OpenShared(d.c.file(releasedName), os.O_WRONLY|os.O_APPEND)
-	if err != nil {
-		return nil
-	}
-	defer f.Close()
-	if !lock(f) || t.next(s.line) != nil {
-		return nil
-	}
+func (d *division) divide(f *os.File, s *session, g *change) []string {
 	if !g.more && slices.Contains(g.cases, labmesh.NothingMore) {
 		d.dismiss(f)
 		return nil
@@ -174,10 +183,10 @@ func (d *division) dismiss(f *os.File) {
 }
 
 // lock has f to itself until it is closed.
-func lock(f *os.File) bool {
+func lock(f *os.File) (bool, error) {
 	for end := time.Now().Add(lockPatience); ; time.Sleep(time.Millisecond) {
 		if locked, err := portable.TryLock(f, portable.Exclusive); locked || err != nil || time.Now().After(end) {
-			return locked
+			return locked, err
 		}
 	}
 }

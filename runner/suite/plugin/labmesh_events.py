@@ -21,6 +21,7 @@ from types import CodeType, SimpleNamespace
 
 TEXT_MAX = 3500  # characters of one message
 PLACE = re.compile(r"^((?:\.\./)*)([^\s:/][^\s:]*\.py)(?=:\d+: )", re.MULTILINE)  # in a traceback of pytest
+SURROGATE = re.compile("[\ud800-\udfff]")
 
 # Tests may replace these in their modules, and this code runs while their fixtures are up.
 _own = SimpleNamespace(open=os.open, write=os.write, pread=os.pread, fstat=os.fstat, getpid=os.getpid, flock=flock,
@@ -149,30 +150,47 @@ class Claims:
             _own.flock(fd, LOCK_UN)
         return changed
 
-    def _change(self, tests, at, lines):
-        left = {as_read(self._name(test)): test for test in tests[at:]}
+    def _change(self, tests: list, at: int, lines: list) -> None:
+        """Takes as long as the change is large, not as the suite is: half of a large one comes and goes in many parts."""
         if self._later:
             self.patience, self._later = self._later, 0
+        gone = set()
         for line in lines:
             if isinstance(line, str):
-                left.pop(line, None)
+                gone.add(line)
                 continue
-            if isinstance(line, dict) and line.get("over"):
+            self._drop(tests, at, gone)
+            if isinstance(line, list):
+                tests += self._find(line, {})
+            elif line.get("over"):
                 self.patience = 0
-                continue
-            more = {}
-            for name in line["next"] if isinstance(line, dict) else line:
-                test = left.get(name) or self._known.get(name)
-                if test is None:
-                    self._events.write("missing", id=name)
-                else:
-                    more[name] = test
-            if isinstance(line, dict):
-                more.update((name, test) for name, test in left.items() if name not in more)
-                left = more
             else:
-                left.update(more)
-        tests[at:] = left.values()
+                first = self._find(line["next"], {as_read(self._name(test)): test for test in tests[at:]})
+                self._drop(tests, at, set(line["next"]))
+                tests[at:at] = first
+        self._drop(tests, at, gone)
+
+    def _drop(self, tests: list, at: int, names: "set[str]") -> None:
+        """Takes the tests of these names away, and empties the set. Mostly they are the last ones."""
+        kept = []
+        while names and len(tests) > at:
+            test = tests.pop()
+            try:
+                names.remove(as_read(self._name(test)))
+            except KeyError:
+                kept.append(test)
+        tests += reversed(kept)
+        names.clear()
+
+    def _find(self, names: "list[str]", own: dict) -> list:
+        found = []
+        for name in names:
+            test = own.get(name) or self._known.get(name)
+            if test is None:
+                self._events.write("missing", id=name)
+            else:
+                found.append(test)
+        return found
 
 
 def clip(text, most=TEXT_MAX):
@@ -301,12 +319,12 @@ def watch_ports(events: Events) -> bool:
 
 def as_read(name):
     """The name of a test as it reads in events."""
-    return re.sub("[\ud800-\udfff]", "\ufffd", name)
+    return SURROGATE.sub("\ufffd", name)
 
 
 def in_share(share, name):
     """Whether a test is in a part of its suite: it follows from the name."""
-    return share["parts"] == 1 or not unsteady(name) and zlib.crc32(as_read(name).encode("utf-8")) % share["parts"] == share["part"]
+    return share["parts"] == 1 or zlib.crc32(as_read(name).encode("utf-8")) % share["parts"] == share["part"] and not unsteady(name)
 
 
 DIGITS_STEADY = 9  # suite/shard.go has it too
