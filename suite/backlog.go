@@ -152,7 +152,7 @@ func (b *backlog) guess(times *estimate.Times, start float64) {
 			g.start = cmp.Or(g.waiting[0].Case.Start, start)
 		}
 		for _, it := range g.waiting {
-			e := times.Of(it.Case.work())
+			e := it.estimate(times)
 			it.guess, it.sure = e.Seconds, e.From == estimate.Own
 			it.gauge = it.sure || e.From == estimate.Alike && e.Runs >= gaugeCases
 		}
@@ -160,7 +160,7 @@ func (b *backlog) guess(times *estimate.Times, start float64) {
 	}
 	for _, it := range b.retries {
 		if it.guess == 0 {
-			it.guess = times.Of(it.Case.work()).Seconds
+			it.guess = it.estimate(times).Seconds
 		}
 	}
 }

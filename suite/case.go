@@ -77,6 +77,7 @@ type Chunk struct {
 	Try     int    // 1 for the first run of its cases
 	Seconds float64
 	Placed  bool // its cases are to be found by their places where there are none of their names
+	Large   bool // a task has no room for their names: it is to begin with [Nothing], and an order to extend it follows
 }
 
 // Order is what is to be done: hand out a chunk, take one back, or have one give back cases or run more of them.

@@ -80,12 +80,12 @@ func (c *chunk) filesStarted(files int, inCases float64, start *estimate.Start, 
 
 // guess makes the estimate of what is left again: cases may have been guessed when less was known.
 func (c *chunk) guess(times *estimate.Times, now time.Time) {
-	if now.Sub(c.guessed) < guessEvery {
+	if now.Sub(c.guessed) < max(guessEvery, time.Duration(len(c.left))*guessEach) {
 		return
 	}
 	c.guessed, c.rest = now, 0
 	for it := range c.left {
-		it.guess = times.Of(it.Case.work()).Seconds
+		it.guess = it.estimate(times).Seconds
 		c.left[it] = it.guess
 		c.rest += it.guess
 	}

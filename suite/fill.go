@@ -26,7 +26,7 @@ func (p *plan) fill(s slot) (items []*item, try int) {
 	case s.grows():
 		return p.parts.take(s, p.onward(s)), 1
 	case q.opts.Parallel == 1 && q.opts.Divisible && q.opts.Together == "":
-		return p.all(), 1
+		return p.all(s), 1
 	case q.opts.Together != "":
 		return p.whole(s), 1
 	case q.opts.Start > 0:
@@ -96,13 +96,18 @@ type filler struct {
 	items         []*item
 	seconds, goal float64 // at speed 1
 	bytes, room   int     // that their names take, and may
+	told          bool    // the chunk can be told of its cases when it runs: only those in quarantine need room
 	full          bool    // no case at all goes in any more
 }
 
 func (f *filler) take(it *item) bool {
-	size := configBytes(&it.Case)
-	if len(f.items) > 0 && (f.seconds+it.guess > f.goal || f.bytes+size > f.room) || len(f.items) >= chunkCasesMax {
-		f.full = f.full || len(f.items) >= chunkCasesMax || f.bytes+size > f.room
+	size := 0
+	if !f.told || it.Case.Quarantined {
+		size = configBytes(&it.Case)
+	}
+	full := f.bytes+size > f.room || !f.told && len(f.items) >= chunkCasesMax
+	if len(f.items) > 0 && (full || f.seconds+it.guess > f.goal) {
+		f.full = f.full || full
 		return false
 	}
 	f.items = append(f.items, it)
@@ -147,8 +152,8 @@ func configBytes(c *Case) int {
 }
 
 // all fills a chunk with what waits, from the beginning of the suite: where one runs at a time, nothing is gained by more of them.
-func (p *plan) all() []*item {
-	f := &filler{goal: math.Inf(1), room: chunkBytesMax}
+func (p *plan) all(s slot) []*item {
+	f := p.q.filler(s, math.Inf(1))
 	for _, it := range p.q.backlog.inOrder(func(*item) bool { return true }) {
 		if !f.take(it) {
 			break
@@ -186,17 +191,11 @@ func (p *plan) onward(s slot) []*item {
 		seconds += later[n].guess
 		n++
 	}
-	f := &filler{goal: math.Inf(1), room: askBytesMax}
 	share := seamShareParted
 	if n < len(later) && later[n].unparted(slices.Concat(s.last.items, later[:n])) {
 		share = seamShare
 	}
-	for _, it := range later[:seam(later, n, (min(share*p.rest(), chunkSecondsMax)-s.free)*s.w.Speed()-seconds)] {
-		if !f.take(it) {
-			break
-		}
-	}
-	return f.items
+	return later[:seam(later, n, (min(share*p.rest(), chunkSecondsMax)-s.free)*s.w.Speed()-seconds)]
 }
 
 // passes reports whether a slot is to pass over cases for the sake of an urgent one. What no other interpreter can still come to needs a
@@ -228,7 +227,7 @@ func (p *plan) urgent(it *item) bool {
 func (p *plan) regular(s slot) []*item {
 	order := p.q.backlog.by((*group).longest)
 	goal, final := p.goal(s)
-	f := &filler{goal: goal * s.w.Speed(), room: chunkBytesMax}
+	f := p.q.filler(s, goal*s.w.Speed())
 	enough := wholeGroups
 	if final {
 		enough = 1

@@ -67,6 +67,8 @@ type running struct {
 	over  bool
 	file  string // that it is at
 
+	collected float64 // when one that is no opening has its tests, and can answer
+
 	opened   bool
 	patience float64 // seconds for which it waits for more when it has run all it had
 	waits    bool
@@ -88,12 +90,15 @@ func (r *running) give(ids []string) (given []string) {
 	if r.over || !r.begun {
 		return nil
 	}
-	keep, stays := min(r.done+1, len(r.Cases)), map[string]bool{}
+	keep, stays, asked := min(r.done+1, len(r.Cases)), map[string]bool{}, map[string]bool{}
+	for _, id := range ids {
+		asked[id] = true
+	}
 	for _, c := range r.Cases[:keep] {
-		stays[c.File] = stays[c.File] || slices.Contains(ids, c.ID) && slices.Contains(ids, labmesh.WholeFile(c.ID))
+		stays[c.File] = stays[c.File] || asked[c.ID] && asked[labmesh.WholeFile(c.ID)]
 	}
 	r.Cases = append(slices.Clone(r.Cases[:keep]), slices.DeleteFunc(slices.Clone(r.Cases[keep:]), func(c suite.Case) bool {
-		if !slices.Contains(ids, c.ID) || stays[c.File] {
+		if !asked[c.ID] || stays[c.File] {
 			return false
 		}
 		given = append(given, c.ID)
@@ -229,7 +234,7 @@ func (m *model) ask() {
 		}
 		if o.Extend != 0 {
 			r := m.chunks[o.Extend]
-			m.in(m.latency, func() {
+			m.in(max(r.collected-m.now, 0)+m.latency, func() {
 				taken := o.Cases
 				var err error
 				if m.mood != nil {
@@ -257,7 +262,9 @@ func (m *model) ask() {
 		}
 		at := slices.IndexFunc(m.workers, func(w *machine) bool { return w.ID == o.Start.Worker })
 		r := &running{Chunk: *o.Start, at: m.workers[at], src: suite.Source{Task: labmesh.TaskID(fmt.Sprint("t", o.Start.ID)), Attempt: 1, Worker: o.Start.Worker}}
-		m.chunks[r.ID] = r
+		if m.chunks[r.ID] = r; r.Large {
+			r.Cases, r.patience = nil, patience
+		}
 		m.in(m.latency, func() {
 			r.at.line = append(r.at.line, r)
 			m.begin(r.at)
@@ -271,7 +278,7 @@ func (m *model) begin(w *machine) {
 	for w.up && len(w.line) > 0 && len(w.busy) < w.Slots {
 		r := w.line[0]
 		w.line, w.busy = w.line[1:], append(w.busy, r)
-		r.begun = true
+		r.begun, r.collected = true, m.now+w.overhead
 		m.q.Started(r.ID, m.clock())
 		m.in(w.overhead, func() { m.step(r) })
 	}

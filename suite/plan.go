@@ -49,7 +49,10 @@ const (
 	chunkCasesMax   = 2000
 	chunkBytesMax   = 160 << 10 // that its cases take in a config: a task has room for 256 KiB, with all else
 	wallLeast       = 0.001     // seconds of a chunk that is out
-	guessEvery      = 100 * time.Millisecond
+
+	// Estimates are made again after guessEvery. Of many cases they are made less often: each puts it off by guessEach.
+	guessEvery = 100 * time.Millisecond
+	guessEach  = 20 * time.Microsecond
 )
 
 // slot is a place on a worker, and when it is free.
@@ -209,6 +212,7 @@ func (p *plan) chunk() (*chunk, slot) {
 			if items, try := p.fill(s); len(items) > 0 {
 				c := newChunk(s.w, items, try)
 				c.Placed = items[0].at == astray || p.q.opts.Together != "" && slices.ContainsFunc(items, (*item).unsteady)
+				c.Large = p.q.opts.Divisible && large(items)
 				return c, s
 			}
 		}

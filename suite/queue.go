@@ -121,7 +121,7 @@ func (q *Queue) Opened(id labmesh.WorkerID, s Share, now time.Time) *Chunk {
 func (q *Queue) Next(now time.Time) (orders []Order) {
 	q.guess(now)
 	change := rebalance{q, newPlan(q, now), now}
-	orders = slices.Concat(change.recall(), change.yield(), change.balance())
+	orders = slices.Concat(change.recall(), change.yield(), change.balance(), q.out.tell())
 	if len(orders) == 0 && !q.backlog.more() {
 		orders = q.out.dismiss(now)
 	}
@@ -152,7 +152,9 @@ func (q *Queue) hand(c *chunk, now time.Time) {
 	if c.ID, c.handed = q.out.last, now; c.Placed {
 		c.keeps = now.Add(keepsPlaced)
 	}
-	q.out.chunks[c.ID] = c
+	if q.out.chunks[c.ID] = c; c.Large {
+		c.adding = slices.Clone(c.items)
+	}
 	if q.opts.Start > 0 {
 		c.startFiles(q.backlog.groups)
 	}
@@ -219,7 +221,7 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 		c.rest -= c.starts[it.group]
 		delete(c.starts, it.group)
 	}
-	if !mine && it.at == out && it.chunk != c.ID || !mine && slices.Contains(c.items, it) {
+	if !mine && it.at == out && it.chunk != c.ID || !mine && !it.strange && slices.Contains(c.items, it) {
 		return // it belongs to another chunk, or had its verdict in this one
 	}
 	delete(c.left, it)
@@ -278,8 +280,10 @@ func (q *Queue) Extended(id ChunkID, taken []string, err error) {
 	if len(adding) == 0 && err == nil {
 		return // it had these cases, and has begun with the ones that it did not take
 	}
-	c.grows = err == nil && len(taken) == len(adding)
-	if c.grows || err != nil {
+	took := err == nil && len(taken) == len(adding)
+	c.grows = took && !c.Large
+	c.worker.deaf = c.worker.deaf || c.Large && len(taken) == 0
+	if took || err != nil {
 		return // what it does not run comes back when it ends
 	}
 	runs, asked := setOf(taken), setOf(idsOf(adding))

@@ -121,11 +121,12 @@ func TestEveryCaseHasExactlyOneVerdict(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		retries := rapid.IntRange(0, 2).Draw(t, "retries")
+		long := strings.Repeat("x", rapid.SampledFrom([]int{0, 0, 0, 30_000}).Draw(t, "long names")) // a task has room for five
 		var list []suite.Case
 		truths := map[string]truth{}
 		for i := range rapid.IntRange(1, 120).Draw(t, "cases") {
 			c := suite.Case{File: fmt.Sprint("f", rapid.IntRange(0, 6).Draw(t, "file")), Name: fmt.Sprint("t", i)}
-			c.ID = c.File + "::" + c.Name
+			c.ID = c.File + "::" + c.Name + long
 			tr := truth{seconds: rapid.Float64Range(0, 3).Draw(t, "seconds")}
 			switch rapid.IntRange(0, 12).Draw(t, "fate") {
 			case 0:

@@ -28,8 +28,6 @@ const (
 	keepsPlaced = 24 * time.Hour
 	// freshStarts is how many times what a start takes a chunk has run that is not fresh any more: it has collected, and run cases for as long.
 	freshStarts = 2.0
-	// askBytesMax is for the names of the cases that a chunk is to take on at once, unless they belong together.
-	askBytesMax = 100 << 10
 	// overPart is the part of what another slot has to do that a case may take which is left to an idle one.
 	overPart = 0.85
 	// bondPart is the part of what is set up twice that all must be over sooner for it.
@@ -162,7 +160,7 @@ func (r rebalance) leave(from, to *slot, slots []slot) (o Order, ok bool) {
 		}
 		return Order{Withdraw: c.ID, Why: "another worker is free"}, true
 	}
-	if !r.q.opts.divisible() || c.Try > 1 || c.keeps.After(r.now) || len(c.left) < spareLeast || c.fresh(to, r.now) {
+	if !r.q.opts.divisible() || c.Try > 1 || c.adding != nil || c.keeps.After(r.now) || len(c.left) < spareLeast || c.fresh(to, r.now) {
 		return o, false
 	}
 	var items []*item

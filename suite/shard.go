@@ -67,7 +67,7 @@ type Share struct {
 // The shares that slots begin with: the whole suite, and nothing of it. An id is in that by a chance of one in a thousand million.
 var (
 	all     = Share{Part: 0, Parts: 1}
-	nothing = Share{Part: 0, Parts: 1 << 30}
+	Nothing = Share{Part: 0, Parts: 1 << 30}
 )
 
 // Holds reports whether the case with an id is in s: those are whose CRC-32 (IEEE)
@@ -107,7 +107,7 @@ func Openings(slots, files, busy int, part bool) []Share {
 	if n < 2 || n <= slots/2 || busy == 1 {
 		n = 1
 	}
-	shares := slices.Repeat([]Share{nothing}, n)
+	shares := slices.Repeat([]Share{Nothing}, n)
 	if !part {
 		shares[0] = all
 	}

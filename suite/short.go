@@ -67,7 +67,7 @@ func (p *parting) short(f *file) bool {
 
 // took is how many seconds at speed 1 a case took, or has been running for.
 func (p *parting) took(it *item) (seconds float64, known bool) {
-	if e := p.q.times.Of(it.Case.work()); e.From == estimate.Own {
+	if e := it.estimate(p.q.times); e.From == estimate.Own {
 		return e.Seconds, true
 	}
 	if c := p.q.out.chunks[it.chunk]; c != nil && p.runs(c) == it {
@@ -89,7 +89,7 @@ func (p *parting) take(s slot, items []*item) []*item {
 	if !p.q.opts.Divisible {
 		return items // nothing could be taken back from a file that proves long
 	}
-	f := &filler{goal: math.Inf(1), room: chunkBytesMax}
+	f := p.q.filler(s, math.Inf(1))
 	after := s.after()
 	for _, some := range byFile(items) {
 		of := some[0].file

@@ -6,14 +6,14 @@ import (
 	"slices"
 )
 
-// whole fills a chunk with whole groups, the longest first. One for which a task has no room is left to an interpreter that can take on more;
+// whole fills a chunk with whole groups, the longest first. One for which it has no room is left to an interpreter that can take on more;
 // where there is none it is parted.
 func (p *plan) whole(s slot) []*item {
 	goal, _ := p.goal(s)
-	f := &filler{goal: math.Inf(1), room: chunkBytesMax}
+	f := p.q.filler(s, math.Inf(1))
 	order := p.q.backlog.by((*group).total)
 	if slices.ContainsFunc(order, (*group).unsteady) {
-		f.room /= 2 // the rest is for their places
+		f.room, f.told = f.room/2, false // the rest is for their places
 	}
 	for _, g := range order {
 		if len(f.items) > 0 && f.seconds+g.seconds > goal*s.w.Speed() {
@@ -66,9 +66,7 @@ func (p *plan) wholeOnward(s slot) (items []*item) {
 func (g *group) first() int { return slices.MinFunc(g.waiting, inSuite).number }
 
 // large reports whether a task has no room for all that waits.
-func (g *group) large() bool {
-	return !(&filler{goal: math.Inf(1), room: chunkBytesMax}).takeAll(g.waiting)
-}
+func (g *group) large() bool { return large(g.waiting) }
 
 // unsteady reports whether another interpreter may have other names for some of the cases: it is then to find all by their places.
 func (g *group) unsteady() bool { return slices.ContainsFunc(g.waiting, (*item).unsteady) }

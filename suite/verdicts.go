@@ -50,6 +50,17 @@ func (it *item) again() []*item {
 	return slices.DeleteFunc(slices.Clone(it.mates), func(one *item) bool { return one.at != retrying })
 }
 
+// estimate is how long the case takes. It is not looked up by its name unless it has run: to hash all names is most of the work of a plan.
+func (it *item) estimate(times *estimate.Times) estimate.Estimate {
+	switch {
+	case it.Case.Seconds > 0:
+		return estimate.Estimate{Seconds: it.Case.Seconds, From: estimate.Own}
+	case len(it.Runs) == 0:
+		return times.OfGroup(it.Case.File)
+	}
+	return times.Of(it.Case.work())
+}
+
 // place says where a case is.
 type place uint8
 
@@ -240,7 +251,7 @@ func proves(r, failed Run) bool {
 // one of too many such chunks: whatever ends with a worker, a case that takes its worker with it must not go round for ever.
 func (v *verdicts) brokeOff(it *item, c *chunk, src Source, end End, first bool, workers int) (over bool) {
 	infra := end.Cause.Infra() && end.Cause != labmesh.CauseWorkerLost
-	own := !c.blind && end.Cause != labmesh.CauseCancelled && !infra && end.Started && (first || c.seen == 0 && end.Cause != labmesh.CauseWorkerLost)
+	own := !c.blind && (!c.Large || c.seen > 0) && end.Cause != labmesh.CauseCancelled && !infra && end.Started && (first || c.seen == 0 && end.Cause != labmesh.CauseWorkerLost)
 	if own {
 		it.strikes++
 		if !slices.Contains(it.struck, c.Worker) {

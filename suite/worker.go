@@ -24,6 +24,7 @@ type worker struct {
 	start    estimate.Start // what a chunk takes besides its cases
 	idleEnds int
 	aside    time.Time // it gets nothing until then
+	deaf     bool      // a large chunk did not take its cases there, as on a light worker
 }
 
 // began learns from the first record of a chunk that a start takes longer than was thought, as for fixtures that all tests share. Else
@@ -40,6 +41,7 @@ func (w *worker) ended(c *chunk, end End, now time.Time) {
 	if c.starts == nil && !c.started.IsZero() && len(c.left) == 0 && c.seen > 0 && (end.OK || end.Cause == labmesh.CauseExit) {
 		w.start.Took(min(max(now.Sub(c.started).Seconds()-c.ran, overheadLeast), overheadMost))
 	}
+	w.deaf = w.deaf || c.Large && c.seen == 0 && end.Cause != labmesh.CauseCancelled
 	switch {
 	case end.Cause == labmesh.CauseCancelled:
 	case c.seen > 0 || end.OK:

@@ -2,6 +2,7 @@ package run
 
 import (
 	"slices"
+	"time"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/api"
@@ -9,6 +10,9 @@ import (
 
 // requestBytesMax is for the names of the cases in one request.
 const requestBytesMax = 100 << 10
+
+// collectsAfter is how long a chunk has taken to refuse cases that has not collected its suite yet. Others refuse at once.
+const collectsAfter = time.Second
 
 // requests are cases in as many parts as it takes to ask a chunk about them.
 func requests(cases []string) (parts [][]string) {
@@ -34,13 +38,29 @@ func (l *link) release(id labmesh.TaskID, cases []string) (given []string, err e
 	return given, nil
 }
 
-// extend asks a chunk to run more cases, and returns those that it will.
-func (l *link) extend(id labmesh.TaskID, cases []string) (taken []string, err error) {
+// extend asks a chunk to run more cases, and returns those that it will. A fresh one has only just begun.
+func (l *link) extend(id labmesh.TaskID, cases []string, fresh bool) (taken []string, err error) {
 	for _, part := range requests(cases) {
-		reply, err := l.cfg.Mesh.Extend(l.work, id, api.ExtendRequest{Cases: part})
+		reply, err := l.offer(id, part, fresh && len(taken) == 0)
 		if taken = append(taken, reply.Taken...); err != nil || len(reply.Taken) < len(part) {
 			return taken, err
 		}
 	}
 	return taken, nil
+}
+
+// offer asks a chunk to run cases until it has collected its suite: on a slower machine than the first that takes longer than a
+// worker waits. A fresh one may also still wait for its files.
+func (l *link) offer(id labmesh.TaskID, cases []string, fresh bool) (api.ExtendReply, error) {
+	for {
+		began := time.Now()
+		reply, err := l.cfg.Mesh.Extend(l.work, id, api.ExtendRequest{Cases: cases})
+		collects := err == nil && len(reply.Taken) == 0 && time.Since(began) >= collectsAfter
+		if !collects && (!fresh || labmesh.ReasonOf(err) != labmesh.Conflict || !sleep(l.work, tickEvery)) {
+			return reply, err
+		}
+		if t, unknown := l.cfg.Mesh.Task(l.work, id); unknown != nil || t.Status.Final() {
+			return reply, err
+		}
+	}
 }

@@ -259,7 +259,7 @@ func (r *runner) divide(o suite.Order) {
 	t := r.byID[a.chunk]
 	r.link.jobs.Go(func() {
 		if a.more {
-			a.cases, a.err = r.link.extend(t.id, o.Cases)
+			a.cases, a.err = r.link.extend(t.id, o.Cases, t.chunk.Large)
 		} else {
 			a.cases, a.err = r.link.release(t.id, o.Cases)
 		}

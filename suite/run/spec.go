@@ -69,6 +69,9 @@ func (c *Config) chunkSpec(id labmesh.TaskID, chunk *suite.Chunk, listed map[lab
 			conf.Quarantine = append(conf.Quarantine, one.ID)
 		}
 	}
+	if chunk.Large {
+		conf.Cases, conf.Share = nil, &suite.Nothing
+	}
 	s := c.spec(conf, fmt.Sprintf("%s, chunk %d", c.Name, chunk.ID))
 	s.TaskID, s.MaxAttempts = id, 1 // what does not end goes back into the queue
 	s.Requirements.WorkerID = chunk.Worker
