@@ -145,3 +145,38 @@ def test_1(tmp_path):
 		b.run(t, b.attempt(t, tree, suite.Config{Suite: "s", Framework: suite.Pytest, Cases: []string{id}})).want(t, id, labmesh.TestPassed, "")
 	}
 }
+
+// TestAnImportCallsNothingThatATestHasReplaced: it may count the calls of open while the code under test imports a module.
+func TestAnImportCallsNothingThatATestHasReplaced(t *testing.T) {
+	t.Parallel()
+	const id = "test_a.py::T::test_a"
+	runChunk(t, map[string]string{"late.py": "", "test_a.py": `import unittest
+from unittest.mock import patch
+class T(unittest.TestCase):
+    def test_a(self):
+        with patch("builtins.open") as a, patch("os.makedirs") as b, patch("os.replace") as c, patch("os.path.join") as d:
+            import late
+        self.assertEqual(a.mock_calls + b.mock_calls + c.mock_calls + d.mock_calls, [])
+`}, suite.Config{Framework: suite.Unittest, Cases: ids(id)}).want(t, id, labmesh.TestPassed, "")
+}
+
+// TestWhatIsInstalledWithoutBytecodeIsCompiledOnce, as it is at home, where Python writes it.
+func TestWhatIsInstalledWithoutBytecodeIsCompiledOnce(t *testing.T) {
+	t.Parallel()
+	const id = "test_a.py::T::test_a"
+	base, b := t.TempDir(), newBed(t)
+	must.Do(t, os.Mkdir(filepath.Join(base, "lib"), 0o700))
+	must.Do(t, os.WriteFile(filepath.Join(base, "lib", "library.py"), nil, 0o600))
+	for _, want := range []string{"compiled 1", "compiled 0"} {
+		a := b.attempt(t, map[string]string{"test_a.py": `import os, sys, unittest
+seen = []
+sys.path.append(os.environ["PYTHONUSERBASE"] + "/lib")
+sys.addaudithook(lambda event, _: seen.append(event))
+import library
+class T(unittest.TestCase):
+    def test_a(self): self.skipTest("compiled %d" % seen.count("compile"))
+`}, suite.Config{Suite: "s", Framework: suite.Unittest, Cases: ids(id)})
+		a.Task.Spec.Env = map[string]string{"PYTHONUSERBASE": base}
+		b.run(t, a).want(t, id, labmesh.TestSkipped, want)
+	}
+}

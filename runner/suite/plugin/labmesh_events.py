@@ -7,17 +7,14 @@ except that a port was taken.
 import contextlib
 import errno
 import json
-import marshal
 import os
 import re
 import sys
 import time
-import warnings
 import zlib
-from collections.abc import Callable
 from fcntl import LOCK_EX, LOCK_UN, flock, ioctl
 from functools import wraps
-from types import CodeType, SimpleNamespace
+from types import SimpleNamespace
 
 TEXT_MAX = 3500  # characters of one message
 PLACE = re.compile(r"^((?:\.\./)*)([^\s:/][^\s:]*\.py)(?=:\d+: )", re.MULTILINE)  # in a traceback of pytest
@@ -212,82 +209,6 @@ def until_read(stream, most=0.1, _now=time.monotonic, _pause=time.sleep):
             _pause(0.0005)
     except Exception:  # it is no pipe
         pass
-
-
-class Compiled:
-    """Modules of the suite that Python has compiled, where the next chunk finds them. What is kept is checked
-    against the source, as PEP 552 says: a file that a test has changed is compiled again."""
-
-    def __init__(self, plan):
-        from importlib.util import MAGIC_NUMBER, source_hash
-        self.root, self.kept = os.path.join(here, ""), plan["compiled"]
-        self.head = lambda source: MAGIC_NUMBER + b"\3\0\0\0" + source_hash(source)
-
-    def code(self, path: str, source: bytes, make: "Callable[[], CodeType]", kind: str = "") -> CodeType:
-        """The code of a module, kept or made. One that the compiler warns of is not kept, so that every run has the warning."""
-        file = self.place(path, kind)
-        code = self.find(file, source, path)
-        if code is not None:
-            return code
-        show, shown = warnings._showwarnmsg, []
-        warnings._showwarnmsg = lambda message: (shown.append(message), show(message))
-        try:
-            code = make()
-        finally:
-            warnings._showwarnmsg = show
-        if not shown:
-            self.keep(file, source, code)
-        return code
-
-    def place(self, path, kind):
-        if any(rule[0] == "error" for rule in warnings.filters):  # then the filters decide whether a module compiles
-            kind += ".%x" % zlib.crc32(ascii(warnings.filters).encode())
-        return os.path.join(self.kept, "%s.%d%s.pyc" % (path[len(self.root):], sys.flags.optimize, kind))
-
-    def keep(self, file, source, code):
-        try:
-            os.makedirs(os.path.dirname(file), exist_ok=True)
-            part = "%s.%d" % (file, os.getpid())
-            with open(part, "xb") as f:
-                f.write(self.head(source) + marshal.dumps(code))
-            os.replace(part, file)
-        except Exception:
-            pass  # it takes longer without
-
-    def find(self, file, source, path):
-        """The code of the module at path, if it is kept."""
-        try:
-            with open(file, "rb") as f:
-                data = f.read()
-            if data[:16] != self.head(source):
-                return None
-            code = marshal.loads(data[16:])
-            import _imp
-            _imp._fix_co_filename(code, path)  # the work directory is another one
-            return code
-        except Exception:
-            return None
-
-
-def keep_compiled(plan):
-    """Keeps what Python's own loader compiles for an import. Other loaders, and py_compile, may make other code of the same source."""
-    try:
-        from importlib.machinery import SourceFileLoader
-
-        own = Compiled(plan)
-        plain, compiler = SourceFileLoader.get_code, SourceFileLoader.source_to_code
-    except Exception:
-        return  # it takes longer without
-
-    def get_code(self: SourceFileLoader, fullname: str) -> "CodeType | None":
-        path = self.get_filename(fullname)
-        usual = type(self) is SourceFileLoader and getattr(self.source_to_code, "__func__", None) is compiler
-        if not (usual and isinstance(path, str) and path.startswith(own.root)):
-            return plain(self, fullname)
-        source = self.get_data(path)
-        return own.code(path, source, lambda: compiler(self, source, path))
-
-    SourceFileLoader.get_code = get_code
 
 
 def watch_ports(events: Events) -> bool:

@@ -591,26 +591,6 @@ def bound_capture():
         pass
 
 
-def keep_rewritten(pytest, helpers, plan):
-    """Keeps the modules whose asserts pytest has rewritten, as helpers.keep_compiled does the others."""
-    try:
-        from _pytest.assertion import rewrite
-
-        own, plain, rewriter = helpers.Compiled(plan), rewrite._rewrite_test, rewrite.rewrite_asserts
-    except Exception:
-        return  # it takes longer without
-
-    def find_or_rewrite(fn, config):
-        path = os.fspath(fn)
-        if not path.startswith(own.root) or rewrite.rewrite_asserts is not rewriter or config is None or config.getini("enable_assertion_pass_hook"):
-            return plain(fn, config)
-        with open(path, "rb") as f:
-            source = f.read()
-        return os.stat(path), own.code(path, source, lambda: plain(fn, config)[1], ".pytest-" + pytest.__version__)
-
-    rewrite._rewrite_test = find_or_rewrite
-
-
 # Options whose paths come as seen from the root; cmd/labmesh/pytestargs.go writes them so.
 LOCATED = re.compile(r"(-c|--(?:ignore|ignore-glob|confcutdir|rootdir|config-file|cov|cov-config)=)(.+)")
 
@@ -663,6 +643,7 @@ def main():
     import labmesh_cover as cover
     import labmesh_events as helpers
     import labmesh_needs as needs
+    from labmesh_compiled import keep_compiled, keep_rewritten
     from labmesh_installed import install
     from labmesh_times import Stopwatch
 
@@ -671,11 +652,11 @@ def main():
     sys.path.remove(HERE)
     helpers.enter()
     install(plan)
+    keep_compiled(plan["compiled"])
     import pytest
 
     bound_capture()
-    helpers.keep_compiled(plan)
-    keep_rewritten(pytest, helpers, plan)
+    keep_rewritten(plan["compiled"])
     paths, given = [helpers.from_start(path) for path in helpers.paths_of(plan, events)], arguments(plan, helpers)
     paths = ["./" + path if path.startswith(("-", "@")) else path for path in paths]  # else they are options
     args = ["-o", "cache_dir=" + plan["cache"], "--color=no", "--continue-on-collection-errors"] + configuration(given, paths, helpers.here)

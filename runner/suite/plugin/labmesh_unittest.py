@@ -9,6 +9,7 @@ import sys
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 import labmesh_events as helpers
+from labmesh_compiled import keep_compiled
 from labmesh_installed import install
 from labmesh_modules import is_package, load, module_name
 from labmesh_times import Stopwatch
@@ -440,7 +441,7 @@ def named(path, file, name):
 def main():
     plan = helpers.load_plan()
     install(plan)
-    helpers.keep_compiled(plan)
+    keep_compiled(plan["compiled"])
     events = helpers.Events(plan["events"])
     opts = options(plan.get("args") or [])
     sys.argv[:] = [os.path.basename(sys.executable) + " -m unittest", *plan.get("args", ())]  # as unittest leaves it

@@ -1,0 +1,129 @@
+"""Keeps the modules that Python compiles where the next chunk finds them: the interpreter writes no __pycache__."""
+import _imp
+import contextlib
+import io
+import marshal
+import os
+import site
+import sys
+import warnings
+import zlib
+from collections.abc import Callable
+from importlib import util
+from importlib.machinery import SourceFileLoader
+from types import CodeType, SimpleNamespace
+
+from labmesh_events import here
+
+# A test may import a module while it has replaced these, and count their calls.
+_own = SimpleNamespace(open=io.open, mkdir=os.mkdir, replace=os.replace, access=os.access, getpid=os.getpid, fspath=os.fspath, stat=os.stat,
+                       cache_of=util.cache_from_source, hash=getattr(util, "source_hash", None))  # from Python 3.7 on
+
+ROOT = os.path.join(here, "")
+INSTALLED = tuple(os.path.join(prefix, "lib") for prefix in (sys.prefix, sys.base_prefix, site.USER_BASE, "/usr/local") if prefix)
+
+
+class Compiled:
+    """A directory of compiled modules. Each is checked against its source, as PEP 552 says: a file that a test has changed is compiled again."""
+
+    def __init__(self, directory: str) -> None:
+        self._directory = directory
+
+    def code(self, path: str, source: bytes, make: "Callable[[], CodeType]", kind: str = "") -> CodeType:
+        """The code of a module, kept or made. One that the compiler warns of is not kept, so that every run has the warning."""
+        file, head = self._place(path, kind), util.MAGIC_NUMBER + b"\3\0\0\0" + _own.hash(source)
+        with contextlib.suppress(Exception):  # it is not kept, or damaged
+            data = read(file)
+            if data.startswith(head):
+                code = marshal.loads(data[len(head):])
+                _imp._fix_co_filename(code, path)  # type: ignore[attr-defined]  # the work directory is another one
+                return code
+        code, warned = heard(make)
+        if not warned:
+            with contextlib.suppress(Exception):  # it takes longer without
+                write(file, head + marshal.dumps(code))
+        return code
+
+    def _place(self, path: str, kind: str) -> str:
+        if any(rule[0] == "error" for rule in warnings.filters):  # then the filters decide whether a module compiles
+            kind += ".%x" % zlib.crc32(ascii(warnings.filters).encode())
+        name = path[len(ROOT):] if path.startswith(ROOT) else ".installed" + path
+        return "%s/%s.%d%s.pyc" % (self._directory, name.replace("../", "__/"), sys.flags.optimize, kind)
+
+
+def heard(make: "Callable[[], CodeType]") -> "tuple[CodeType, bool]":
+    """What make makes, and whether a warning was shown meanwhile."""
+    hooks, shown = vars(warnings), []
+    show = hooks["_showwarnmsg"]
+
+    def note(message: warnings.WarningMessage) -> None:
+        shown.append(message)
+        show(message)
+
+    hooks["_showwarnmsg"] = note
+    try:
+        return make(), bool(shown)
+    finally:
+        hooks["_showwarnmsg"] = show
+
+
+def read(file: str) -> bytes:
+    with _own.open(file, "rb") as f:
+        return f.read()
+
+
+def write(file: str, data: bytes) -> None:
+    make_parent(file)
+    part = "%s.%d" % (file, _own.getpid())
+    with _own.open(part, "xb") as f:
+        f.write(data)
+    _own.replace(part, file)
+
+
+def make_parent(path: str) -> None:
+    parent = path.rpartition("/")[0]
+    if parent and not _own.access(parent, os.F_OK):
+        make_parent(parent)
+        _own.mkdir(parent)
+
+
+def uncompiled(path: str) -> bool:
+    """Whether a module is of the suite, or was installed without its bytecode, as by uv. At home the first run writes that."""
+    return path.startswith(ROOT) or path.startswith(INSTALLED) and not _own.access(_own.cache_of(path), os.R_OK)
+
+
+def keep_compiled(directory: str) -> None:
+    """Keeps what Python's own loader compiles for an import. Other loaders, and py_compile, may make other code of the same source."""
+    kept, plain, compiler = Compiled(directory), SourceFileLoader.get_code, SourceFileLoader.source_to_code
+
+    def get_code(self: SourceFileLoader, fullname: str) -> "CodeType | None":
+        path = self.get_filename(fullname)
+        usual = type(self) is SourceFileLoader and getattr(self.source_to_code, "__func__", None) is compiler
+        if not (usual and isinstance(path, str) and uncompiled(path)):
+            return plain(self, fullname)
+        source = self.get_data(path)
+        return kept.code(path, source, lambda: self.source_to_code(source, path))
+
+    if _own.hash:
+        SourceFileLoader.get_code = get_code  # type: ignore[assignment, method-assign]
+
+
+def keep_rewritten(directory: str) -> None:
+    """Keeps the modules whose asserts pytest has rewritten: those of the suite, and of plugins."""
+    try:
+        from _pytest.assertion import rewrite
+        from pytest import __version__
+
+        kept, plain, rewriter = Compiled(directory), rewrite._rewrite_test, rewrite.rewrite_asserts
+    except Exception:
+        return  # it takes longer without
+
+    def find_or_rewrite(fn: "rewrite.Path", config: "rewrite.Config") -> "tuple[os.stat_result, CodeType]":
+        path = _own.fspath(fn)
+        usual = rewrite.rewrite_asserts is rewriter and config is not None and path.startswith((ROOT, *INSTALLED))
+        if not usual or config.getini("enable_assertion_pass_hook"):
+            return plain(fn, config)
+        return _own.stat(path), kept.code(path, read(path), lambda: plain(fn, config)[1], ".pytest-" + __version__)
+
+    if _own.hash:
+        rewrite._rewrite_test = find_or_rewrite
