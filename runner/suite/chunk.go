@@ -80,10 +80,10 @@ func Run(ctx context.Context, m Machine, a worker.Attempt, conf Config) (labmesh
 }
 
 func newChunk(m Machine, a worker.Attempt, conf Config) (*chunk, error) {
-	if err := a.Share(ownDir); err != nil {
-		return nil, fmt.Errorf("make the chunk's directory: %w", err)
+	if _, err := os.Lstat(filepath.Join(a.Tmp(), ownDir)); errors.Is(err, fs.ErrNotExist) { // else tests have run, and TMPDIR is theirs
+		_ = os.Mkdir(filepath.Join(a.TMPDIR(), anchorName), 0o755) // most do without
 	}
-	if err := os.Mkdir(filepath.Join(a.TMPDIR(), anchorName), 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := a.Share(ownDir); err != nil {
 		return nil, fmt.Errorf("make the chunk's directory: %w", err)
 	}
 	c := &chunk{m: m, a: a, conf: conf, dir: newWorkDir(a), label: string(conf.Framework), quarantine: map[string]bool{}, ended: map[string]bool{}, counts: map[labmesh.TestVerdict]int{}, released: map[string]bool{}, starts: starts{}, turn: &turn{}}
