@@ -50,12 +50,17 @@ func has(a worker.Attempt, name string) bool {
 // untilReady is a context that is cancelled when a test of an attempt says so.
 func untilReady(t *testing.T, a worker.Attempt) context.Context {
 	t.Helper()
+	return endsWhenReady(t, a, worker.ErrCancelled)
+}
+
+func endsWhenReady(t *testing.T, a worker.Attempt, why error) context.Context {
+	t.Helper()
 	ctx, cancel := context.WithCancelCause(t.Context())
 	go func() {
 		for tick := time.Tick(10 * time.Millisecond); ctx.Err() == nil && !has(a, "ready"); {
 			<-tick
 		}
-		cancel(worker.ErrCancelled)
+		cancel(why)
 	}()
 	return ctx
 }
@@ -115,5 +120,48 @@ func TestACancelledGoChunkCleansUp(t *testing.T) {
 				t.Errorf("removed: %t\n%s%s", has(a, "removed"), ran.verdicts(), ran.outcome.Error)
 			}
 		})
+	}
+}
+
+// failsAtItsEnd are programs whose two tests pass.
+var failsAtItsEnd = map[string]string{
+	"go.mod": "module example.com/a\n\ngo 1.21\n",
+	"a_test.go": `package a
+import ("os"; "testing"; "time")
+func TestMain(m *testing.M) {
+	m.Run()
+	time.Sleep(500 * time.Millisecond)
+	os.WriteFile("ready", nil, 0o600)
+	time.Sleep(1500 * time.Millisecond)
+	os.Exit(1)
+}
+func TestA(t *testing.T) {}
+func TestB(t *testing.T) {}
+`,
+	"test_a.py": `import atexit, os, time, unittest
+atexit.register(lambda: (open("ready", "w").close(), time.sleep(1.5), os._exit(3)))
+class A(unittest.TestCase):
+    def test_a(self): pass
+    def test_b(self): pass
+`}
+
+// TestTheEndOfAProgramIsHeard, or one of its tests is left for another: a suite must not pass because a node went away just then.
+func TestTheEndOfAProgramIsHeard(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	needProgram(t, "go")
+	python := ids("test_a.py::A::test_a test_a.py::A::test_b")
+	for framework, cases := range map[suite.Framework][]string{suite.Pytest: python, suite.Unittest: python, suite.Go: ids(".::TestA .::TestB")} {
+		for why, want := range map[error][3]int{worker.ErrCancelled: {2, 1, 0}, context.DeadlineExceeded: {1, 0, 1}} {
+			t.Run(string(framework)+" "+why.Error(), func(t *testing.T) {
+				t.Parallel()
+				b := newBed(t)
+				a := b.attempt(t, failsAtItsEnd, suite.Config{Framework: framework, Cases: cases})
+				b.ctx = endsWhenReady(t, a, why)
+				if c := b.run(t, a); [3]int{c.result.Passed, c.result.Errors, len(c.result.NotRun)} != want {
+					t.Errorf("%+v; want %v passed, with errors, not run", c.result, want)
+				}
+			})
+		}
 	}
 }

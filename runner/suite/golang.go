@@ -77,7 +77,7 @@ func (c *goChunk) run(ctx context.Context) (_ labmesh.Outcome, err error) {
 			return c.outcome(ctx), err
 		}
 		if ctx.Err() != nil {
-			run.stopped()
+			run.stopped(exit)
 			return c.outcome(ctx), nil
 		}
 		if c.clashed() {

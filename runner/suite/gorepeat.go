@@ -30,8 +30,11 @@ type goRepeats struct {
 	after []verdict           // failures of tests that had ended well
 }
 
-// waits reports whether a verdict on a test is to wait for the end of the package.
-func (r *goRepeats) waits(v verdict) bool { return r.again || r.main && v.verdict.Bad() }
+// waits reports whether a verdict on a test is to wait for the end of the package, of which so many tests run. The last one
+// does: a TestMain may fail after it, and where the worker is lost before that, a test must be left for another to come there.
+func (r *goRepeats) waits(v verdict, tests int) bool {
+	return r.again || r.held[v.name] != nil || r.main && (v.verdict.Bad() || len(r.fine) == tests)
+}
 
 // hold puts the verdicts on one run of a test with the verdicts on its other runs: the worst one counts.
 func (r *goRepeats) hold(top string, subs []verdict, v verdict) {

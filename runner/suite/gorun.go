@@ -233,10 +233,10 @@ func (r *goRun) look(now time.Time) (kill bool) {
 func (r *goRun) cancel(l *launched, why error) { r.interrupt = func() { l.interrupt(why) } }
 
 // stopped gives the verdicts that waited for packages which have come to their end, where the chunk is not to go on.
-func (r *goRun) stopped() {
+func (r *goRun) stopped(exit process.Exit) {
 	for _, s := range r.all {
 		if s.clean && s.over {
-			s.release()
+			s.conclude(exit, nil)
 		}
 	}
 }

@@ -223,7 +223,7 @@ func (s *goSession) finish(t *goTest, top string, v verdict) {
 	}
 	s.repeats.fine[top] = !v.verdict.Bad()
 	v.id, t.subs = id, withoutStaged(t.subs, v)
-	if s.repeats.waits(v) {
+	if s.repeats.waits(v, len(s.want)) {
 		s.repeats.hold(top, t.subs, v)
 		return
 	}

@@ -115,6 +115,7 @@ func (s *goSession) overdue() {
 		return // it went on just in time
 	}
 	s.late = s.dirOf + " "
+	s.release()
 	v := verdict{file: s.dirOf, verdict: labmesh.TestTimeout, log: span(output.Stdout, 0, s.c.log.at)}
 	most := aroundMax(&s.c.conf)
 	switch {

@@ -104,7 +104,7 @@ func (c *pyChunk) run(ctx context.Context) (o labmesh.Outcome, err error) {
 		if err != nil && !errors.Is(err, errTooMuch) {
 			return c.outcome(ctx), err
 		}
-		if ctx.Err() != nil {
+		if ctx.Err() != nil && (s.last == nil || exit.Stopped) { // else it has come to its end, which counts
 			return c.outcome(ctx), nil
 		}
 		if full := s.diskFull(); full != nil {

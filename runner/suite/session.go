@@ -68,13 +68,19 @@ type session struct {
 	cancelled bool      // it was interrupted from here: how tests end after that says nothing of them
 	interrupt string
 	well      bool // the test that ended the session said that all is well
-	done      bool
-	doneAt    time.Time
-	code      int  // with which it meant to exit when it was done
-	lingered  bool // it was done, and had to be killed
 	ended     int  // verdicts
 	bad       int  // those that were bad before it
 	told      bool
+	closing
+}
+
+// closing is what is known of an interpreter after its last test.
+type closing struct {
+	last     *event // the end of that test, until the interpreter has ended
+	done     bool
+	doneAt   time.Time
+	code     int  // with which it meant to exit when it was done
+	lingered bool // it was done, and had to be killed
 }
 
 // found is what an interpreter found as it collected tests.
@@ -171,6 +177,18 @@ func (s *session) end(e event) {
 	}
 	switch e.Verdict {
 	case labmesh.TestPassed, labmesh.TestFailed, labmesh.TestError, labmesh.TestSkipped, labmesh.TestXFailed, labmesh.TestXPassed:
+		s.sayLast()
+		if s.last = &e; e.Verdict.Bad() || s.ahead == nil || len(s.ahead) > 0 {
+			s.sayLast()
+		}
+	}
+}
+
+// sayLast records the verdict that was held back. An interpreter may fail after its tests: where its worker is lost
+// before that, a test must be left, or no other interpreter would come to that end.
+func (s *session) sayLast() {
+	if e := s.last; e != nil {
+		s.last = nil
 		s.say(e.ID, e.Verdict, e.Seconds, e.Text)
 	}
 }
@@ -282,6 +300,7 @@ func (s *session) diskFull() error {
 // conclude gives verdicts to the cases that the end of the interpreter decides.
 // It reports whether the chunk goes on in another.
 func (s *session) conclude(exit process.Exit, err error) (more bool) {
+	s.sayLast()
 	if s.lingered { // alone it exits so, once its last thread has ended
 		exit = process.Exit{Code: s.code}
 	}
