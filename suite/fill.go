@@ -153,7 +153,7 @@ func configBytes(c *Case) int {
 
 // all fills a chunk with what waits, from the beginning of the suite: where one runs at a time, nothing is gained by more of them.
 func (p *plan) all(s slot) []*item {
-	f := p.q.filler(s, math.Inf(1))
+	f := p.q.opts.filler(s, math.Inf(1))
 	for _, it := range p.q.backlog.inOrder(func(*item) bool { return true }) {
 		if !f.take(it) {
 			break
@@ -227,7 +227,7 @@ func (p *plan) urgent(it *item) bool {
 func (p *plan) regular(s slot) []*item {
 	order := p.q.backlog.by((*group).longest)
 	goal, final := p.goal(s)
-	f := p.q.filler(s, goal*s.w.Speed())
+	f := p.q.opts.filler(s, goal*s.w.Speed())
 	enough := wholeGroups
 	if final {
 		enough = 1

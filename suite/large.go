@@ -11,8 +11,8 @@ func large(items []*item) bool {
 }
 
 // filler makes one for first runs in a slot, which are to take so many seconds at speed 1.
-func (q *Queue) filler(s slot, goal float64) *filler {
-	return &filler{goal: goal, room: chunkBytesMax, told: s.grows() || q.opts.Divisible && !s.w.deaf}
+func (o *Options) filler(s slot, goal float64) *filler {
+	return &filler{goal: goal, room: chunkBytesMax, told: s.grows() || o.Divisible && !s.w.deaf}
 }
 
 // tell gives their cases to large chunks that have begun, and then has them wait for no more.

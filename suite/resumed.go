@@ -1,7 +1,6 @@
 package suite
 
 import (
-	"slices"
 	"time"
 
 	"github.com/labmesh/labmesh"
@@ -12,10 +11,11 @@ import (
 func (q *Queue) Resumed(src Source, cases []labmesh.TestCase, now time.Time) {
 	q.guess(now)
 	var items []*item
+	seen := map[*item]bool{}
 	for _, tc := range cases {
 		it := q.verdicts.byWork[work(tc.File, tc.Name, tc.Params)]
-		if it != nil && !it.Case.Whole && (it.at == waiting || it.at == retrying) && !slices.Contains(items, it) {
-			items = append(items, it)
+		if it != nil && !it.Case.Whole && (it.at == waiting || it.at == retrying) && !seen[it] {
+			items, seen[it] = append(items, it), true
 		}
 	}
 	if len(items) == 0 {

@@ -89,7 +89,7 @@ func (p *parting) take(s slot, items []*item) []*item {
 	if !p.q.opts.Divisible {
 		return items // nothing could be taken back from a file that proves long
 	}
-	f := p.q.filler(s, math.Inf(1))
+	f := p.q.opts.filler(s, math.Inf(1))
 	after := s.after()
 	for _, some := range byFile(items) {
 		of := some[0].file

@@ -10,7 +10,7 @@ import (
 // where there is none it is parted.
 func (p *plan) whole(s slot) []*item {
 	goal, _ := p.goal(s)
-	f := p.q.filler(s, math.Inf(1))
+	f := p.q.opts.filler(s, math.Inf(1))
 	order := p.q.backlog.by((*group).total)
 	if slices.ContainsFunc(order, (*group).unsteady) {
 		f.room, f.told = f.room/2, false // the rest is for their places
