@@ -16,6 +16,7 @@ import (
 
 const (
 	placesName = ".places" // holds links to the directories of attempts
+	movedName  = ".moved"  // holds the work directories of these attempts, each by the name of its link
 	placesMax  = 64
 )
 
@@ -28,23 +29,70 @@ func (a Attempt) Place() (path string, leave func()) {
 		return a.Work(), func() {}
 	}
 	dir := filepath.Join(filepath.Dir(filepath.Dir(a.Dir)), placesName)
-	if err := os.Mkdir(dir, dirMode); err == nil {
-		_ = os.Chmod(dir, passMode) // so that the tasks' user may pass; where it may not, Go will say so
-	}
-	held := func(link string) (string, func()) { return through(link), func() { _ = os.Remove(link) } }
+	makePassable(dir)
 	links, _ := os.ReadDir(dir) // where it cannot be read, none can be made
 	for _, l := range links {
 		if link := filepath.Join(dir, l.Name()); workBehind(link) == a.Work() { // since an earlier life of this node
-			return held(link)
+			return a.held(link)
 		}
 	}
 	suffix := included(a.Work())
 	for i := range placesMax {
 		if link := filepath.Join(dir, strconv.Itoa(i)+suffix); os.Symlink(a.Dir, link) == nil {
-			return held(link)
+			a.move(link)
+			return a.held(link)
 		}
 	}
 	return a.Work(), func() {}
+}
+
+// makePassable makes a directory that the tasks' user may pass. Where it may not, Go will say so.
+func makePassable(dir string) {
+	if os.Mkdir(dir, dirMode) == nil {
+		_ = os.Chmod(dir, passMode)
+	}
+}
+
+// movedTo is where the work directory is moved of the attempt that has a link.
+func movedTo(link string) string {
+	return filepath.Join(filepath.Dir(filepath.Dir(link)), movedName, filepath.Base(link))
+}
+
+// move takes a work directory that has a name to the place itself: tests compare their directory with what it resolves to.
+// Where that fails, the link leads to it.
+func (a Attempt) move(link string) {
+	named, to := filepath.Join(a.Dir, namedName), movedTo(link)
+	makePassable(filepath.Dir(to))
+	if os.RemoveAll(to) == nil && os.Rename(named, to) == nil && os.Symlink(to, named) != nil {
+		_ = os.Rename(to, named)
+	}
+}
+
+// moved is where the directory that holds an attempt's work directory is now; "" where it is in its own.
+func moved(attempt string) string {
+	to, _ := os.Readlink(filepath.Join(attempt, namedName))
+	if filepath.Dir(to) != filepath.Join(filepath.Dir(filepath.Dir(attempt)), movedName) {
+		return ""
+	}
+	return to
+}
+
+// moveBack undoes move.
+func moveBack(attempt string) {
+	if from, named := moved(attempt), filepath.Join(attempt, namedName); from != "" && os.Remove(named) == nil {
+		_ = os.Rename(from, named) // else the next one to have the place removes it
+	}
+}
+
+// held is the place that the attempt has by a link.
+func (a Attempt) held(link string) (path string, leave func()) {
+	if path = through(link); moved(a.Dir) != "" {
+		path = filepath.Join(movedTo(link), filepath.Base(path))
+	}
+	return path, func() {
+		moveBack(a.Dir)
+		_ = os.Remove(link)
+	}
 }
 
 // includable are the extensions of what C, C++ and assembly include.
@@ -101,6 +149,10 @@ func clearPlaces(root string) error {
 		if _, err := os.Stat(through(at)); err == nil {
 			continue
 		}
+		if attempt, err := os.Readlink(at); err == nil {
+			moveBack(attempt) // it must not lead to what the next one has there
+		}
+		_ = os.RemoveAll(movedTo(at)) // the next one to have the place tries again
 		if err := os.Remove(at); err != nil {
 			return err
 		}

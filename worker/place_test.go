@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/internal/must"
 )
 
@@ -83,5 +84,35 @@ func TestAPlaceOfAnOlderNodeIsTakenUp(t *testing.T) {
 	must.Do(t, clearPlaces(root))
 	if path, _ := a.Place(); path != link {
 		t.Errorf("what went on was at %s, and is taken up at %s", link, path)
+	}
+}
+
+// TestThePlaceOfASuiteHasNoLinkInItsPath, and its files are still the attempt's: for its limit, for what comes back, and to be removed.
+func TestThePlaceOfASuiteHasNoLinkInItsPath(t *testing.T) {
+	t.Parallel()
+	const size = 1 << 20
+	root := must.Get(filepath.EvalSymlinks(t.TempDir()))(t)
+	a := Attempt{Dir: filepath.Join(root, "a", "1"), Task: labmesh.Task{Spec: &labmesh.Spec{Env: map[string]string{labmesh.RootVariable: "project"}}}}
+	must.Do(t, os.MkdirAll(a.Dir, 0o700))
+	must.Do(t, a.nameWork())
+	first, _ := a.Place()
+	must.Do(t, clearPlaces(root)) // the node starts again
+	at, leave := a.Place()
+	if resolved, err := filepath.EvalSymlinks(a.Work()); err != nil || resolved != at || at != first || filepath.Base(at) != "project" {
+		t.Errorf("it is at %s, was at %s, and resolves to %s: %v", at, first, resolved, err)
+	}
+	must.Do(t, os.WriteFile(filepath.Join(at, "written"), make([]byte, size), 0o600))
+	if taken, err := diskUse(t.Context(), 2*size, a.onDisk()...); err != nil || taken < size {
+		t.Errorf("it takes %d bytes: %v", taken, err)
+	}
+	leave()
+	if file := filepath.Join(a.Work(), "written"); must.Get(filepath.EvalSymlinks(file))(t) != file {
+		t.Error("its files are not back")
+	}
+	a.Place()
+	must.Do(t, os.RemoveAll(a.Dir))
+	must.Do(t, clearPlaces(root))
+	if _, err := os.Lstat(at); err == nil {
+		t.Error("the files of an attempt that is gone are left")
 	}
 }

@@ -76,10 +76,14 @@ func diskUse(ctx context.Context, enough int64, dirs ...string) (bytes int64, er
 
 // onDisk are the directories in which the attempt has its files.
 func (a Attempt) onDisk() []string {
+	dirs := []string{a.Dir}
 	if temp := a.TMPDIR(); temp != a.Tmp() {
-		return []string{a.Dir, temp}
+		dirs = append(dirs, temp)
 	}
-	return []string{a.Dir}
+	if work := moved(a.Dir); work != "" {
+		dirs = append(dirs, work)
+	}
+	return dirs
 }
 
 var errEnough = errors.New("enough is known")

@@ -50,5 +50,6 @@ func (a Attempt) nameWork() error {
 
 // removeWork removes the work directory from that of an attempt.
 func removeWork(dir string) error {
+	moveBack(dir)
 	return errors.Join(os.RemoveAll(filepath.Join(dir, namedName)), os.RemoveAll(filepath.Join(dir, workName)))
 }

@@ -19,18 +19,16 @@ type workDir struct {
 func newWorkDir(a worker.Attempt) workDir {
 	w := workDir{path: a.Work(), attempts: filepath.Dir(filepath.Dir(a.Dir))}
 	w.knownAs(w.path)
-	if resolved, err := filepath.EvalSymlinks(w.path); err == nil {
-		w.knownAs(resolved)
-	}
 	return w
 }
 
-// knownAs adds a path that leads to it.
+// knownAs adds a path that leads to it, and what that resolves to.
 func (w *workDir) knownAs(path string) {
-	if !slices.Contains(w.names, path) {
-		w.names = append(w.names, path)
-		slices.SortFunc(w.names, func(a, b string) int { return len(b) - len(a) })
+	if resolved, err := filepath.EvalSymlinks(path); err == nil {
+		w.names = append(w.names, resolved)
 	}
+	w.names = unique(append(w.names, path))
+	slices.SortFunc(w.names, func(a, b string) int { return len(b) - len(a) })
 }
 
 // fromRoot is text with paths as seen from the root of the suite. Else the same test or failure looks like another elsewhere.
