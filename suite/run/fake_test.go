@@ -309,6 +309,11 @@ func (m *fakeMesh) Extend(_ context.Context, id labmesh.TaskID, req api.ExtendRe
 	defer m.mu.Unlock()
 	reply := api.ExtendReply{ID: id}
 	t := m.tasks[id]
+	for t != nil && t.Status == labmesh.Running && t.next == 0 { // it answers when it has collected
+		m.mu.Unlock()
+		time.Sleep(10 * time.Millisecond)
+		m.mu.Lock()
+	}
 	switch {
 	case m.keeps:
 		return reply, labmesh.Refuse(labmesh.NotFound, "there is nothing at /api/tasks/%s/extend", id)

@@ -74,11 +74,12 @@ func (l *link) feed(ready chan struct{}) {
 	}
 }
 
-// submit has the mesh take a task, and calls refused if it does not.
-func (l *link) submit(s labmesh.Spec, refused func(error)) {
+// submit has the mesh take a task, and calls refused if it does not. It comes behind the tasks named.
+func (l *link) submit(s labmesh.Spec, refused func(error), behind ...labmesh.TaskID) {
 	over := make(chan struct{})
 	l.submits.Store(s.TaskID, over)
 	l.jobs.Go(func() {
+		l.awaitSubmits(behind...)
 		err := l.again(func() error {
 			_, err := l.cfg.Mesh.Submit(l.work, s)
 			return err
@@ -89,6 +90,16 @@ func (l *link) submit(s labmesh.Spec, refused func(error)) {
 			refused(err)
 		}
 	})
+}
+
+// awaitSubmits returns when none of these is under way.
+func (l *link) awaitSubmits(ids ...labmesh.TaskID) {
+	for _, id := range ids {
+		submit, _ := l.submits.Load(id)
+		if over, under := submit.(chan struct{}); under {
+			<-over
+		}
+	}
 }
 
 // fail ends the run.
@@ -102,10 +113,7 @@ func (l *link) fail(err error) {
 // cancel has the mesh cancel a task, once it has that: else it would find none, and the task would stay.
 func (l *link) cancel(id labmesh.TaskID, why string) {
 	l.jobs.Go(func() {
-		submit, _ := l.submits.Load(id)
-		if over, under := submit.(chan struct{}); under {
-			<-over
-		}
+		l.awaitSubmits(id)
 		_ = l.again(func() error { // a task that has ended stays as it is, and one that cannot be cancelled runs to its end
 			_, err := l.cfg.Mesh.Cancel(l.work, id, why)
 			return err

@@ -280,7 +280,11 @@ func (r *runner) start(c *suite.Chunk) {
 	r.chunks[t.id], r.byID[c.ID] = t, t
 	s := r.cfg.chunkSpec(t.id, c, r.collector.ids)
 	s.Env = r.fleet.env(c.Worker, r.queue.Counts().Total)
-	r.link.submit(s, func(err error) { r.link.fail(fmt.Errorf("submit %s: %w", t.id, err)) })
+	var behind []labmesh.TaskID
+	if first := r.byID[1]; first != nil && first != t { // it is the longest, and the collection of Go still has a slot: another is to wait for that
+		behind = append(behind, first.id)
+	}
+	r.link.submit(s, func(err error) { r.link.fail(fmt.Errorf("submit %s: %w", t.id, err)) }, behind...)
 }
 
 func sleep(ctx context.Context, d time.Duration) bool {

@@ -403,3 +403,43 @@ func TestAllTasksOfASuiteAreAsTheFirstIsAsked(t *testing.T) {
 		}
 	})
 }
+
+// slowFirst is a mesh that takes long to accept the first chunk.
+type slowFirst struct{ *fakeMesh }
+
+func (m slowFirst) Submit(ctx context.Context, s labmesh.Spec) (api.SubmitReply, error) {
+	if s.TaskID == "suite-s1-1" {
+		time.Sleep(50 * time.Millisecond)
+	}
+	return m.fakeMesh.Submit(ctx, s)
+}
+
+// TestTheLongestChunkIsSubmittedFirst: where a slot is not free yet, a shorter one waits.
+func TestTheLongestChunkIsSubmittedFirst(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := newFake("w1", "w2")
+		m.collected = lines(40)
+		cfg := config(m)
+		cfg.Mesh = slowFirst{m}
+		each(t, m, must.Get(run.Run(t.Context(), cfg))(t), 40)
+		if at := slices.IndexFunc(m.specs, func(s labmesh.Spec) bool { return strings.Contains(s.Name, "chunk") }); m.specs[at].TaskID != "suite-s1-1" {
+			t.Errorf("%s came first", m.specs[at].TaskID)
+		}
+	})
+}
+
+// TestMoreCasesThanATaskHasRoomForRunInOneChunk, which is told of them.
+func TestMoreCasesThanATaskHasRoomForRunInOneChunk(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := newFake("w1")
+		m.collected = strings.ReplaceAll(lines(200), "tests/", strings.Repeat("tests/", 300))
+		cfg := config(m)
+		cfg.Shards.Parallel = 1
+		rep := must.Get(run.Run(t.Context(), cfg))(t)
+		if each(t, m, rep, 200); rep.Chunks != 1 {
+			t.Errorf("%d chunks", rep.Chunks)
+		}
+	})
+}
