@@ -125,12 +125,14 @@ func keep(dir string, rep *run.Report) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
+	var xml bytes.Buffer
+	writes := make(chan error)
+	go func() { writes <- rep.JUnit().WriteJUnit(&xml) }() // of many tests each takes a second
 	data, err := json.Marshal(rep)
+	written := <-writes
 	if err != nil {
 		return fmt.Errorf("encode the report: %w", err)
 	}
-	var xml bytes.Buffer
-	written := rep.JUnit().WriteJUnit(&xml)
 	return errors.Join(written,
 		os.WriteFile(filepath.Join(dir, path.Base(api.SuiteReportPath)), data, 0o600),
 		os.WriteFile(filepath.Join(dir, path.Base(api.SuiteJUnitPath)), xml.Bytes(), 0o600))
