@@ -221,3 +221,16 @@ func TestAProjectMayNameItsModulesLikeThoseOfPython(t *testing.T) {
 		t.Errorf("%s%v", c.verdicts(), c.cases)
 	}
 }
+
+// TestDiscoverEntersPackagesAlone, as unittest does. Without it a directory means all below it.
+func TestDiscoverEntersPackagesAlone(t *testing.T) {
+	t.Parallel()
+	const test = "import unittest\nclass T(unittest.TestCase):\n    def test_a(self): pass\n"
+	tree := map[string]string{"test_a.py": test, "p/__init__.py": "", "p/test_b.py": test, "p/samples/test_c.py": test, "p/samples/q/__init__.py": "", "p/samples/q/test_d.py": test}
+	said, _ := saidAlone(t, suite.Unittest, tree)
+	for args, want := range map[string]int{"": 4, "discover -v": len(said)} {
+		if c := runChunk(t, tree, suite.Config{Framework: suite.Unittest, Collect: true, Args: ids(args)}); c.result.Cases != want {
+			t.Errorf("%q: %+v, want %d", args, c.collected, want)
+		}
+	}
+}

@@ -39,6 +39,7 @@ func (r *testRun) report(rep *suiterun.Report, files []brought, covered *goCover
 	broken := suite.Uncollected(rep.Errors)
 	page.details(bad)
 	page.parted()
+	page.undiscovered(p, slices.Concat(bad, broken))
 	page.uncollected(slices.DeleteFunc(slices.Clone(broken), func(f suite.Fault) bool { // it is there already
 		return f.Reason != "" && slices.ContainsFunc(bad, func(other suite.Fault) bool { return other.Reason == f.Reason })
 	}))
@@ -134,6 +135,16 @@ func (p *page) parted() {
 		others, file = "processes", "package"
 	}
 	p.line(p.a.paint(p.a.out, yellow, "hint: ") + "other " + others + " ran tests that are before " + printable(r.Case.ID) + " in its " + file + ". If it needs them: --together file")
+}
+
+// undiscovered says what helps where tests fail that unittest alone does not run, such as examples for other tests.
+func (p *page) undiscovered(plan *testPlan, faults []suite.Fault) {
+	for _, f := range faults {
+		if dir := plan.Undiscovered(f.Cases[0].Case.File); dir != "" {
+			p.line(p.a.paint(p.a.out, yellow, "hint: ") + printable(dir) + " is no package, so python -m unittest does not look into it. To leave such directories out: -- discover")
+			return
+		}
+	}
 }
 
 // uncollected prints why files could not be collected.

@@ -77,7 +77,7 @@ func Find(ask Ask) (p Suite, err error) {
 		}
 	case slices.ContainsFunc(ask.Args, func(arg string) bool { return strings.HasPrefix(arg, "--doctest-") }):
 		p.Framework = suiterun.Pytest
-	case unittestPattern.MatchString(strings.Join(ask.Args, " ")):
+	case unittestPattern.MatchString(strings.Join(ask.Args, " ")), slices.Index(ask.Args, discover) == 0 && !isDir(discover):
 		p.Framework = suiterun.Unittest
 	default:
 		if p.Framework, err = detect(targets); err != nil {

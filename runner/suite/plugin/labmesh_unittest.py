@@ -31,6 +31,7 @@ from collections.abc import Iterator
 
 def options(args):
     parser = argparse.ArgumentParser(prog="unittest", add_help=False)
+    parser.add_argument("discover", nargs="?", choices=["discover"])
     parser.add_argument("-k", action="append", dest="patterns", default=[])
     parser.add_argument("-p", "--pattern", default="test*.py")
     parser.add_argument("-b", "--buffer", action="store_true")
@@ -46,9 +47,9 @@ def place(path):
     return os.path.join(helpers.here, path)
 
 
-def walk(path, pattern, packages=True, above=()):
+def walk(path, pattern, strict, packages=True, above=()):
     """The test files below path, in order. Where unittest would come to a package, its __init__.py is one too, and a link
-    to it is followed, unless that leads to a directory above."""
+    to it is followed, unless that leads to a directory above. A strict walk enters packages alone, as unittest does."""
     if not os.path.isdir(place(path)):
         yield os.path.normpath(path)
         return
@@ -63,10 +64,10 @@ def walk(path, pattern, packages=True, above=()):
         at = os.path.join(path, name)
         if os.path.isdir(place(at)):
             within = packages and os.path.exists(place(os.path.join(at, "__init__.py")))
-            if os.path.islink(place(at)) and (not within or os.path.realpath(place(at)) in above):
+            if strict and not within or os.path.islink(place(at)) and (not within or os.path.realpath(place(at)) in above):
                 continue
             if not name.startswith(".") and (within or name not in ("__pycache__", "node_modules")) and not os.path.exists(place(os.path.join(at, "pyvenv.cfg"))):
-                yield from walk(at, pattern, within, above)
+                yield from walk(at, pattern, strict, within, above)
         elif fnmatch.fnmatch(name, pattern) and unittest.loader.VALID_MODULE_NAME.match(name):
             yield os.path.normpath(at)
 
@@ -400,7 +401,7 @@ def collect(plan, events, opts, around):
     paths = helpers.paths_of(plan, events)
     starts = [at if os.path.isdir(at) else os.path.dirname(at) for at in (os.path.normpath(place(path.partition("::")[0])) for path in paths)]
     for path in paths:
-        for file in walk(path.partition("::")[0], opts.pattern):
+        for file in walk(path.partition("::")[0], opts.pattern, opts.discover):
             if file in seen_files:
                 continue
             seen_files.add(file)
