@@ -126,6 +126,31 @@ func TestProgramsThatNeedOnePortTakeTurns(t *testing.T) {
 	}
 }
 
+// TestWhoCountsUpToAFreePortNeedsNoTurn: it runs to its end while the other program has the first.
+func TestWhoCountsUpToAFreePortNeedsNoTurn(t *testing.T) {
+	t.Parallel()
+	b, shared := newBed(t), t.TempDir()
+	l := must.Get(new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0"))(t)
+	defer l.Close()
+	_, port, _ := net.SplitHostPort(l.Addr().String())
+	holds := strings.NewReplacer("PORT", "0", "SHARED", shared).Replace(holdsPort)
+	other := b.attempt(t, map[string]string{"holds": holds}, suite.Config{Suite: "s", Framework: suite.Command, Command: ids("{file} {junit}"), Files: ids("holds")})
+	held := make(chan chunk)
+	go func() { held <- b.run(t, other) }()
+	until(t, func() bool { _, err := os.Stat(filepath.Join(shared, "held")); return err == nil })
+	c := b.run(t, b.attempt(t, map[string]string{"test_a.py": `import contextlib, socket, unittest
+class T(unittest.TestCase):
+    def test_a(self):
+        for port in range(` + port + `, 65536):
+            with contextlib.suppress(OSError), socket.socket() as s:
+                return s.bind(("127.0.0.1", port))
+`}, suite.Config{Suite: "s", Framework: suite.Unittest, Cases: ids("test_a.py::T::test_a")}))
+	must.Do(t, os.WriteFile(filepath.Join(shared, "seen"), nil, 0o600))
+	if <-held; !c.outcome.OK || strings.Contains(string(c.outcome.Result), "take turns") {
+		t.Errorf("%s", c.outcome.Result)
+	}
+}
+
 // TestAPortThatOthersHaveFailsATestAtOnce: no program of the suite can have had it.
 func TestAPortThatOthersHaveFailsATestAtOnce(t *testing.T) {
 	t.Parallel()

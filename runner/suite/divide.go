@@ -255,7 +255,7 @@ func (d *division) read() error {
 		return err
 	}
 	defer f.Close()
-	lines := bufio.NewScanner(io.LimitReader(f, eventsBytesMax))
+	lines := bufio.NewScanner(io.LimitReader(f, fileBytesMax))
 	lines.Buffer(nil, lineBytesMax)
 	var given []string
 	for lines.Scan() {

@@ -18,7 +18,8 @@ import (
 const (
 	pollEvery      = 10 * time.Millisecond  // between two looks at the events of an interpreter
 	lineBytesMax   = 1 << 20                // of one event; a longer one is left out
-	eventsBytesMax = 256 << 20              // of one interpreter, with what its tests print if it is in them
+	eventsBytesMax = 4 << 30                // of one program. Go makes an event of 150 bytes or more of each line that a test logs
+	fileBytesMax   = 256 << 20              // of other files that it writes
 	endMax         = 10 * time.Second       // for an interpreter that has said that it is done to end
 	tearDownMax    = 10 * time.Second       // for one that is cancelled to tear down what its tests had
 	stackDelay     = 200 * time.Millisecond // after a timeout, for the stacks to be written
@@ -185,7 +186,7 @@ func (c *chunk) supervise(ctx context.Context, l *launched, path string, w watch
 
 var (
 	errKilled  = errors.New("a test ran past its timeout")
-	errTooMuch = fmt.Errorf("more than %d MiB of events and output were written", eventsBytesMax>>20)
+	errTooMuch = fmt.Errorf("more than %d GiB of events and output were written", eventsBytesMax>>30)
 )
 
 // appendLine adds an event of the supervisor's own.

@@ -1,9 +1,20 @@
 package suite
 
 import (
+	"bytes"
 	"go/ast"
 	"go/token"
+	"regexp"
 )
+
+// removesHere is a call that removes something by a path from the directory of the package.
+var removesHere = regexp.MustCompile(`\bos\.Remove(All)?\("[^/"]`)
+
+// sharesFiles reports whether the file with a TestMain removes files of the package's directory. Tests leave them there, and
+// later ones may rely on that.
+func sharesFiles(source []byte) bool {
+	return bytes.Contains(source, []byte("func TestMain(")) && removesHere.Match(source)
+}
 
 // leavesState reports whether a Go test sets a variable that is not its own, and does not set it back. Later tests may rely on
 // that. It is a guess from the text of the function: what is set twice counts as set back, and what the function calls is not seen.

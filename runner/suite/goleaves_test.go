@@ -21,6 +21,9 @@ func TestGoTestsThatLeaveStateAreSeen(t *testing.T) {
 		"m := map[int]int{}; m[1] = 2; var s S; s.a = 1; _ = s":       false,
 		"for i := range all { i++ }; for range 3 {}; get().field = 1": false,
 		"each(func(c *Config) { c.Name = `` })":                       false,
+		`}; func TestMain(m *testing.M) { os.RemoveAll("out")`:        true,
+		`}; func TestMain(m *testing.M) { os.RemoveAll(dir)`:          false,
+		`defer os.RemoveAll("out")`:                                   false,
 	} {
 		dir := t.TempDir()
 		must.Do(t, os.WriteFile(filepath.Join(dir, "a_test.go"), []byte("package a\nfunc TestA(t *testing.T) { "+body+" }\n"), 0o600))

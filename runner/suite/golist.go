@@ -202,7 +202,7 @@ func (c *goChunk) goPackages(ctx context.Context, n int, m *goAsked) (packages [
 		return nil, "", err
 	}
 	defer f.Close()
-	list := json.NewDecoder(io.LimitReader(f, eventsBytesMax))
+	list := json.NewDecoder(io.LimitReader(f, fileBytesMax))
 	for {
 		var p goPackage
 		if err := list.Decode(&p); err != nil {
@@ -277,7 +277,7 @@ func GoTests(dir string, names []string) ([]string, error) {
 func readGoTests(dir string, names []string) (all []string, leaving map[string]bool, err error) {
 	var tests, fuzz, examples []string
 	leaving = map[string]bool{}
-	files := token.NewFileSet()
+	files, shared := token.NewFileSet(), false
 	for _, name := range names {
 		at := filepath.Join(dir, name)
 		if info, err := os.Stat(at); err != nil || !info.Mode().IsRegular() {
@@ -291,6 +291,7 @@ func readGoTests(dir string, names []string) (all []string, leaving map[string]b
 		if err != nil {
 			return nil, nil, err
 		}
+		shared = shared || sharesFiles(source)
 		for _, d := range f.Decls {
 			fn, ok := d.(*ast.FuncDecl)
 			switch {
@@ -308,6 +309,9 @@ func readGoTests(dir string, names []string) (all []string, leaving map[string]b
 				examples = append(examples, "Example"+e.Name)
 			}
 		}
+	}
+	for name := range leaving {
+		leaving[name] = leaving[name] || shared
 	}
 	return slices.Concat(tests, fuzz, examples), leaving, nil
 }

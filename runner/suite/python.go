@@ -100,6 +100,7 @@ func (c *pyChunk) run(ctx context.Context) (o labmesh.Outcome, err error) {
 		}
 		s = newSession(c, left)
 		exit, err := c.interpret(ctx, n, c.planOf(n, left), s)
+		c.followPort("")
 		c.turn.end()
 		if err != nil && !errors.Is(err, errTooMuch) {
 			return c.outcome(ctx), err

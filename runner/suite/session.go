@@ -45,6 +45,7 @@ const (
 	kindWarning     = "warning"     // of the framework or the tests
 	kindTimeout     = "timeout"     // the supervisor's: the test is to be killed
 	kindTaken       = "taken"       // a port is in use, and not by this interpreter
+	kindNextPort    = "next port"   // and it has bound the one after
 	kindInUse       = "in use"      // a test has printed so, and the framework keeps that to itself
 	kindDone        = "done"
 )
@@ -107,8 +108,11 @@ func newSession(c *pyChunk, cases []string) *session {
 // line takes the next event of the interpreter.
 func (s *session) line(line []byte) {
 	var e event
-	if json.Unmarshal(line, &e) != nil || s.c.turn.clashed {
-		return // not ours, or it does not count
+	if json.Unmarshal(line, &e) != nil {
+		return // not ours
+	}
+	if s.c.followPort(e.Kind); s.c.turn.clashed {
+		return // it does not count
 	}
 	switch e.Kind {
 	case kindItem:
@@ -158,8 +162,6 @@ func (s *session) line(line []byte) {
 		}
 	case kindInUse:
 		s.c.turn.suspect = true
-	case kindTaken:
-		s.c.portTaken()
 	case kindInterrupted:
 		s.interrupt, s.well = e.Text, e.Verdict == labmesh.TestSkipped
 	case kindDone:
@@ -228,6 +230,9 @@ func (s *session) awaitOutput() {
 // end although it is done.
 func (s *session) look(now time.Time) (kill bool) {
 	s.seen = s.c.printed()
+	if now.Sub(s.c.turn.refused) > nextPortWithin {
+		s.c.followPort("")
+	}
 	switch {
 	case s.late != "":
 		return true
@@ -272,7 +277,7 @@ func (s *session) stackText() string {
 		return ""
 	}
 	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, eventsBytesMax))
+	data, err := io.ReadAll(io.LimitReader(f, fileBytesMax))
 	if err != nil {
 		return ""
 	}

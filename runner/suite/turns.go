@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -8,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/labmesh/labmesh/output"
 )
@@ -15,6 +17,8 @@ import (
 const (
 	crowdsMost  = 64      // suites of which it is remembered that they take turns, while none of their programs runs
 	searchedMax = 1 << 20 // bytes at the end of a program's output in which a failure is looked into
+
+	nextPortWithin = 100 * time.Millisecond // an interpreter that looks for a free port tries the next
 )
 
 // inUse is how programs say that a port is taken.
@@ -41,9 +45,10 @@ type turn struct {
 	crowd   *crowd
 	company bool // another program of the suite ran meanwhile; under the lock of Turns
 
-	searched [2]int64 // of stdout and stderr
-	suspect  bool     // it has printed that a port is in use
-	clashed  bool     // it is to run again, and what it says from here on does not count
+	searched [2]int64  // of stdout and stderr
+	suspect  bool      // it has printed that a port is in use
+	refused  time.Time // when there was word that it could not bind one, while it may still try the next
+	clashed  bool      // it is to run again, and what it says from here on does not count
 
 	// For the worker's next life a file is made when it has company. It says after how many verdicts of the chunk it clashed.
 	mark   func(line []byte)
@@ -130,6 +135,21 @@ func (c *chunk) await(ctx context.Context, name string, asked <-chan change) boo
 		case <-ctx.Done():
 			return false
 		}
+	}
+}
+
+// followPort takes the kind of an interpreter's next event, or "" where none has come. One that counts up to a free port needs
+// no turn, unless a test of it fails.
+func (c *pyChunk) followPort(kind string) {
+	switch t := c.turn; {
+	case kind == kindTaken:
+		t.refused = cmp.Or(t.refused, time.Now())
+	case t.refused.IsZero():
+	case kind == kindNextPort:
+		t.refused, t.suspect = time.Time{}, true
+	default:
+		t.refused = time.Time{}
+		c.portTaken()
 	}
 }
 

@@ -12,6 +12,7 @@ import re
 import sys
 import time
 import zlib
+from _thread import get_ident
 from fcntl import LOCK_EX, LOCK_UN, flock, ioctl
 from functools import wraps
 from types import SimpleNamespace
@@ -202,9 +203,10 @@ def clip(text, most=TEXT_MAX):
 def until_read(stream, most=0.1, _now=time.monotonic, _pause=time.sleep):
     """Waits a moment until the node has read what was printed: the event that follows says where in the log
     a failure is by how much is there."""
-    import termios
     end = _now() + most
     try:
+        import termios
+
         while any(ioctl(stream.fileno(), termios.FIONREAD, bytes(4))) and _now() < end:
             _pause(0.0005)
     except Exception:  # it is no pipe
@@ -218,7 +220,7 @@ def watch_ports(events: Events) -> bool:
     sockets = getattr(sys.modules.get("socket"), "socket", None)
     if type(sockets) is not type or sockets.__module__ != "socket" or "bind" in vars(sockets) or not hasattr(sockets, "bind"):
         return False
-    plain, name_of, had = sockets.bind, sockets.getsockname, set()
+    plain, name_of, had, refused = sockets.bind, sockets.getsockname, set(), {}  # the last port, by thread
 
     @wraps(plain)
     def bind(self: object, *args: object, **named: object) -> None:
@@ -228,10 +230,13 @@ def watch_ports(events: Events) -> bool:
             plain(self, *args, **named)
         except OSError as e:
             if e.errno == errno.EADDRINUSE and port and port not in had:
+                refused[get_ident()] = port
                 events.write("taken")
             raise
         if port is not None:
             had.add(port or name_of(self)[1])
+            if refused.pop(get_ident(), None) == port - 1:  # it counts up to a free one
+                events.write("next port")
 
     bind.__module__ = "socket"  # where pickle looks for it
     sockets.bind = bind
