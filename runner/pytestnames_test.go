@@ -152,3 +152,20 @@ func TestProgramsFindANormalMachine(t *testing.T) {
 		}
 	}
 }
+
+// TestAParameterOfAMegabyteIsCutInItsId, as it is in the ledger: no task or event has room for it.
+func TestAParameterOfAMegabyteIsCutInItsId(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	tree := map[string]string{"test_a.py": "import pytest\n@pytest.mark.parametrize('s', ['x' * 2**20 + end for end in 'ab'])\ndef test_a(s): assert s[-1] == 'a'\n"}
+	var cases []string
+	for _, c := range runChunk(t, tree, suite.Config{Framework: suite.Pytest, Collect: true}).collected {
+		cases = append(cases, c.ID)
+	}
+	if len(cases) != 2 {
+		t.Fatalf("%d cases", len(cases))
+	}
+	c := runChunk(t, tree, suite.Config{Framework: suite.Pytest, Cases: cases})
+	c.want(t, cases[0], labmesh.TestPassed, "")
+	c.want(t, cases[1], labmesh.TestFailed, "")
+}

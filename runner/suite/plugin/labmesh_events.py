@@ -18,6 +18,8 @@ from functools import wraps
 from types import SimpleNamespace
 
 TEXT_MAX = 3500  # characters of one message
+ID_MAX = 8000  # characters of an id that stays as it is
+NAME_MAX = 2048  # bytes of a name, and of parameters, in the ledger
 PLACE = re.compile(r"^((?:\.\./)*)([^\s:/][^\s:]*\.py)(?=:\d+: )", re.MULTILINE)  # in a traceback of pytest
 SURROGATE = re.compile("[\ud800-\udfff]")
 
@@ -198,6 +200,22 @@ def clip(text, most=TEXT_MAX):
     head = most // 3
     tail = most - head - 60
     return "%s\n[labmesh: %d characters left out here]\n%s" % (text[:head], len(text) - head - tail, text[-tail:])
+
+
+def short_id(name: str) -> str:
+    """An id that a task has room for: a parameter may be a megabyte of data. It is cut as text.go cuts it for the ledger."""
+    if len(name) <= ID_MAX:
+        return name
+    from hashlib import sha256
+
+    def cut(part: str) -> str:
+        data = as_read(part).encode()
+        end = "\u2026" + sha256(data).hexdigest()[:16]
+        return part if len(data) <= NAME_MAX else data[:NAME_MAX - len(end.encode())].decode(errors="ignore") + end
+
+    file, colons, rest = name.partition("::")
+    function, _, params = rest.partition("[")
+    return cut(file) + colons + ("%s[%s]" % (cut(function), cut(params[:-1])) if params.endswith("]") else cut(rest))
 
 
 def until_read(stream, most=0.1, _now=time.monotonic, _pause=time.sleep):

@@ -486,7 +486,7 @@ def settle_names(items, plugin, File):
         for at, word in places:
             name = name.replace(at + "/", "" if word == "." else word + "/").replace(at, word)
         item._nodeid = only(item.nodeid, names)
-        plugin.ids[item.nodeid] = only(name, ids)
+        plugin.ids[item.nodeid] = plugin.helpers.short_id(only(name, ids))
 
 
 def places_of(plan: dict, here: str) -> "list[tuple[str, str]]":

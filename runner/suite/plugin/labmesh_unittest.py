@@ -93,7 +93,7 @@ def name_of(file, test, seen):
     else:
         name = "%s::%s" % (file, test.id())
     seen[name] = seen.get(name, 0) + 1
-    return name if seen[name] == 1 else "%s[%d]" % (name, seen[name])
+    return helpers.short_id(name if seen[name] == 1 else "%s[%d]" % (name, seen[name]))
 
 
 # How verdicts rank: what comes later in a test makes one worse, never better.
