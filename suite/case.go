@@ -97,6 +97,8 @@ type End struct {
 	Cause   labmesh.Cause
 	Error   string
 	Absent  []string // cases, by their ids, that it left because there are none of these names where it ran
+	// MoreAbsent says that it had no room to name all of these: then all that it left count as such.
+	MoreAbsent bool
 }
 
 // Source says where a record comes from.

@@ -315,7 +315,7 @@ func (q *Queue) Ended(id ChunkID, src Source, end End, now time.Time) {
 		_, left := c.left[it]
 		switch {
 		case !left:
-		case absent[it.Case.ID]:
+		case absent[it.Case.ID], end.MoreAbsent:
 			q.backlog.stray(it)
 		case it.Case.Whole && (end.OK || end.Cause == labmesh.CauseExit):
 			if q.verdicts.wholeEnded(it, c, src, end) {

@@ -8,7 +8,7 @@ import (
 	"github.com/labmesh/labmesh/api"
 )
 
-// requestBytesMax is for the names of the cases in one request.
+// requestBytesMax is for the names of the cases in one request, as JSON.
 const requestBytesMax = 100 << 10
 
 // collectsAfter is how long a chunk has taken to refuse cases that has not collected its suite yet. Others refuse at once.
@@ -16,12 +16,13 @@ const collectsAfter = time.Second
 
 // requests are cases in as many parts as it takes to ask a chunk about them.
 func requests(cases []string) (parts [][]string) {
-	for len(cases) > 0 {
-		n, size := 1, len(cases[0])
-		for ; n < len(cases) && size+len(cases[n]) <= requestBytesMax; n++ {
-			size += len(cases[n])
+	room := 0
+	for _, id := range cases {
+		size := len(encode(id))
+		if size > room {
+			parts, room = append(parts, nil), requestBytesMax
 		}
-		parts, cases = append(parts, cases[:n]), cases[n:]
+		parts[len(parts)-1], room = append(parts[len(parts)-1], id), room-size
 	}
 	return parts
 }

@@ -20,7 +20,7 @@ type giving struct {
 }
 
 func (g *giving) Release(_ context.Context, _ labmesh.TaskID, cases []string) (api.ReleaseReply, error) {
-	if len(strings.Join(cases, "")) > api.ReleaseBytesMax {
+	if len(encode(cases)) > api.ReleaseBytesMax {
 		return api.ReleaseReply{}, labmesh.Refuse(labmesh.Invalid, "too many")
 	}
 	g.asked = append(g.asked, cases)
@@ -32,7 +32,7 @@ func TestAChunkIsAskedForManyCasesFromItsEnd(t *testing.T) {
 	t.Parallel()
 	cases := make([]string, 20_000)
 	for i := range cases {
-		cases[i] = fmt.Sprintf("tests/test_a.py::test_%090d", i)
+		cases[i] = fmt.Sprintf("tests/test_a.py::test_%050d[%s]", i, strings.Repeat("<", 40))
 	}
 	mesh := &giving{}
 	given, err := (&link{cfg: &Config{Mesh: mesh}, work: t.Context()}).release("t1", cases)

@@ -43,6 +43,7 @@ type fakeMesh struct {
 	taken    int                       // that they took on
 	keeps    bool                      // no worker knows how
 	mute     bool                      // no worker tells what it has collected
+	chance   bool                      // each interpreter has other names for all cases
 	lacks    bool                      // no worker has pytest yet
 	full     map[labmesh.WorkerID]bool // without a free slot
 }
@@ -138,6 +139,7 @@ type fakeConfig struct {
 	Collect bool
 	Cases   []string
 	Share   *suite.Share
+	Places  map[string]labmesh.CasePlace
 	Try     int
 }
 
@@ -201,7 +203,7 @@ func (m *fakeMesh) run(t *fakeTask, s labmesh.Spec) {
 	m.mu.Lock()
 	t.cases, t.waits = c.Cases, t.share && c.Share.Parts > 1
 	m.mu.Unlock()
-	bad := false
+	bad, missed := false, 0
 	for i := 0; ; i++ {
 		m.mu.Lock()
 		t.next = i + 1
@@ -215,8 +217,12 @@ func (m *fakeMesh) run(t *fakeTask, s labmesh.Spec) {
 		}
 		id := t.cases[i]
 		absent := !strings.Contains(m.collected+m.also[w], strconv.Quote(id))
+		if _, placed := c.Places[id]; m.chance && !placed {
+			absent = true
+		}
 		if absent {
-			t.Result = json.RawMessage(fmt.Sprintf(`{"absent":[%q]}`, id)) // one is all that tests need
+			t.Result = json.RawMessage(fmt.Sprintf(`{"absent":[%q],"not_run":[%[1]q],"not_run_more":%d}`, id, missed)) // it has room for one
+			missed++
 		}
 		m.mu.Unlock()
 		if absent {

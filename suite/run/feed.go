@@ -68,7 +68,7 @@ func (r *runner) ended(t *task, info api.Task, message string, cause labmesh.Cau
 		r.queue.Stop("somebody cancelled " + string(t.id))
 	}
 	if end.Started && (end.OK || cause == labmesh.CauseExit) && r.queue.Left(t.chunk.ID) > 0 {
-		end.Absent = r.link.absent(t.id)
+		end.Absent, end.MoreAbsent = r.link.absent(t.id)
 	}
 	src := suite.Source{Task: t.id, Attempt: info.Attempts, Worker: labmesh.WorkerID(info.Worker)}
 	r.queue.Ended(t.chunk.ID, src, end, time.Now())

@@ -136,15 +136,17 @@ func (l *link) again(try func() error) error {
 	}
 }
 
-// absent lists the cases that a chunk left because it has none of these names.
-func (l *link) absent(id labmesh.TaskID) []string {
+// absent lists the cases that a chunk left because it has none of these names, and reports whether that list is cut off.
+func (l *link) absent(id labmesh.TaskID) (cases []string, more bool) {
 	var result struct {
 		Absent []string `json:"absent"`
+		NotRun []string `json:"not_run"` // begins with those
+		More   int      `json:"not_run_more"`
 	}
 	if detail, err := l.cfg.Mesh.Task(l.work, id); err == nil {
 		_ = json.Unmarshal(detail.Result, &result) // an older node says nothing of it
 	}
-	return result.Absent
+	return result.Absent, result.More > 0 && len(result.NotRun) == len(result.Absent)
 }
 
 // listOf reads what an opening has found, once it has.

@@ -443,3 +443,13 @@ func TestMoreCasesThanATaskHasRoomForRunInOneChunk(t *testing.T) {
 		}
 	})
 }
+
+// TestManyCasesWithRandomNamesAreFoundByTheirPlaces, also those that a chunk had no room to name as missing.
+func TestManyCasesWithRandomNamesAreFoundByTheirPlaces(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := newFake("w1")
+		m.collected, m.chance = lines(40), true
+		each(t, m, must.Get(run.Run(t.Context(), config(m)))(t), 40)
+	})
+}
