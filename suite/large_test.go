@@ -45,7 +45,7 @@ func TestAFreshInterpreterGetsMoreThanATaskHasRoomFor(t *testing.T) {
 	}
 }
 
-// TestAWorkerThatCannotBeToldGetsItsCasesInTasks, as a light worker does.
+// TestAWorkerThatCannotBeToldGetsItsCasesInTasks, as an old node does.
 func TestAWorkerThatCannotBeToldGetsItsCasesInTasks(t *testing.T) {
 	t.Parallel()
 	m, asked := crowd(suite.Options{}, true), 0

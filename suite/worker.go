@@ -24,7 +24,7 @@ type worker struct {
 	start    estimate.Start // what a chunk takes besides its cases
 	idleEnds int
 	aside    time.Time // it gets nothing until then
-	deaf     bool      // a large chunk did not take its cases there, as on a light worker
+	deaf     bool      // a large chunk did not take its cases there, as on an old node
 }
 
 // began learns from the first record of a chunk that a start takes longer than was thought, as for fixtures that all tests share. Else
@@ -44,7 +44,7 @@ func (w *worker) ended(c *chunk, end End, now time.Time) {
 	w.deaf = w.deaf || c.Large && c.seen == 0 && end.Cause != labmesh.CauseCancelled
 	switch {
 	case end.Cause == labmesh.CauseCancelled:
-	case c.seen > 0 || end.OK:
+	case c.seen > 0 || end.OK || len(end.Absent) > 0:
 		w.idleEnds = 0
 	default:
 		if w.idleEnds++; w.idleEnds >= idleEndsMax {
