@@ -183,7 +183,7 @@ func (s *goSession) end(t *goTest, top string, e goEvent) {
 				}
 			}
 			s.say(v)
-		} else if len(t.subs) < casesMax {
+		} else if n := len(t.subs); n < casesMax || v.verdict.Bad() && n < 2*casesMax { // a failure has the reason for that of its test
 			t.subs = append(t.subs, v)
 		}
 		return

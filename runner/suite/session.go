@@ -127,7 +127,7 @@ func (s *session) line(line []byte) {
 			s.c.a.Collects(s.list())
 		}
 	case kindError:
-		if inUse.MatchString(e.Text) {
+		if inUse(e.Text) {
 			s.c.portTaken()
 		}
 		if _, ok := s.found.broken[e.ID]; !ok {
@@ -394,7 +394,7 @@ func (s *session) explainMissing(id string) {
 		s.c.leaveAbsent(id)
 		return
 	}
-	s.say(id, labmesh.TestError, 0, "there is no such test here now: it was collected, but is not found any more: are its parameters the same on every machine and in every run?")
+	s.say(id, labmesh.TestError, 0, "there is no such test here now: it was collected, but is not found any more: are its parameters the same on every machine and in every run? --shards 1 runs all in the interpreter that collects them")
 }
 
 // leaveAbsent leaves a case without a verdict to whoever runs the suite, and knows where it was collected.

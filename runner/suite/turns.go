@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -21,8 +21,11 @@ const (
 	nextPortWithin = 100 * time.Millisecond // an interpreter that looks for a free port tries the next
 )
 
-// inUse is how programs say that a port is taken.
-var inUse = regexp.MustCompile(`(?i)address (already )?in use|EADDRINUSE`)
+// inUse reports whether a program says that a port is taken. A pattern would take longer over its output than the test did.
+func inUse(text string) bool {
+	text = strings.ToLower(text)
+	return strings.Contains(text, "address already in use") || strings.Contains(text, "address in use") || strings.Contains(text, "eaddrinuse")
+}
 
 // Turns knows which test programs of each suite run on a worker. They run side by side until one finds a port in use. Then they
 // take turns, and that one runs again: at home it has the machine's ports to itself. The zero value is ready to use, by several
@@ -178,10 +181,10 @@ func (c *chunk) clashes(v verdict) bool {
 	if t := c.turn; v.verdict.Bad() && t.of != nil {
 		for i, s := range []output.Stream{output.Stdout, output.Stderr} {
 			size := c.a.Output.Size(s)
-			t.suspect = t.suspect || size > t.searched[i] && inUse.MatchString(c.printedSince(s, t.searched[i], searchedMax))
+			t.suspect = t.suspect || size > t.searched[i] && inUse(c.printedSince(s, t.searched[i], searchedMax))
 			t.searched[i] = size
 		}
-		if t.suspect || inUse.MatchString(v.message) {
+		if t.suspect || inUse(v.message) {
 			c.portTaken()
 		}
 	}

@@ -100,7 +100,7 @@ class Plugin:
             self.files[file.nodeid] = path  # in pytest's words one outside of its root may be called like another
             return path + nodeid[len(file.nodeid):]
         at, colons, rest = nodeid.partition("::")
-        return self.files.get(at, os.path.normpath(os.path.join(self.root, at))) + colons + rest
+        return (self.files.get(at) or os.path.normpath(os.path.join(self.root, at))) + colons + rest
 
     def pytest_collectstart(self, collector):
         if isinstance(collector, self.pytest.File):
