@@ -60,9 +60,6 @@ func openDirs(root string, owner *Owner, temp *temp) (*dirs, error) {
 	if err := owner.pass(root); err != nil {
 		return nil, err
 	}
-	if err := clearPlaces(root); err != nil {
-		return nil, err
-	}
 	pool := filepath.Join(root, freeName)
 	if err := os.MkdirAll(pool, dirMode); err != nil {
 		return nil, err

@@ -138,20 +138,19 @@ func workBehind(link string) string {
 	return workIn(to)
 }
 
-// clearPlaces takes away links to attempts that are gone, as a node that was killed leaves them.
-func clearPlaces(root string) error {
+// clearPlaces frees the places of attempts that are over, by their directories: a node that was killed leaves them.
+func clearPlaces(root string, over func(attempt string) bool) error {
 	links, err := os.ReadDir(filepath.Join(root, placesName))
 	if err != nil && !os.IsNotExist(err) {
 		return err
 	}
 	for _, l := range links {
 		at := filepath.Join(root, placesName, l.Name())
-		if _, err := os.Stat(through(at)); err == nil {
+		attempt, _ := os.Readlink(at) // what is no link is of no attempt
+		if !over(strings.TrimSuffix(attempt, string(filepath.Separator)+workName)) {
 			continue
 		}
-		if attempt, err := os.Readlink(at); err == nil {
-			moveBack(attempt) // it must not lead to what the next one has there
-		}
+		moveBack(attempt) // where the sweep finds it
 		_ = os.RemoveAll(movedTo(at)) // the next one to have the place tries again
 		if err := os.Remove(at); err != nil {
 			return err

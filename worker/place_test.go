@@ -9,6 +9,9 @@ import (
 	"github.com/labmesh/labmesh/internal/must"
 )
 
+// allBut says that all attempts are over but one.
+func allBut(a Attempt) func(string) bool { return func(dir string) bool { return dir != a.Dir } }
+
 func TestAttemptsHavePlacesInTurn(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
@@ -39,7 +42,7 @@ func TestAttemptsHavePlacesInTurn(t *testing.T) {
 	leads(again, third)
 
 	must.Do(t, os.RemoveAll(third.Dir))
-	if err := clearPlaces(root); err != nil { // the node starts again
+	if err := clearPlaces(root, allBut(second)); err != nil { // the node starts again
 		t.Fatal(err)
 	}
 	if path, _ := second.Place(); path != two {
@@ -81,7 +84,7 @@ func TestAPlaceOfAnOlderNodeIsTakenUp(t *testing.T) {
 	must.Do(t, os.MkdirAll(a.Work(), 0o700))
 	must.Do(t, os.Mkdir(filepath.Dir(link), 0o700))
 	must.Do(t, os.Symlink(a.Work(), link))
-	must.Do(t, clearPlaces(root))
+	must.Do(t, clearPlaces(root, allBut(a)))
 	if path, _ := a.Place(); path != link {
 		t.Errorf("what went on was at %s, and is taken up at %s", link, path)
 	}
@@ -96,7 +99,7 @@ func TestThePlaceOfASuiteHasNoLinkInItsPath(t *testing.T) {
 	must.Do(t, os.MkdirAll(a.Dir, 0o700))
 	must.Do(t, a.nameWork())
 	first, _ := a.Place()
-	must.Do(t, clearPlaces(root)) // the node starts again
+	must.Do(t, clearPlaces(root, allBut(a))) // the node starts again
 	at, leave := a.Place()
 	if resolved, err := filepath.EvalSymlinks(a.Work()); err != nil || resolved != at || at != first || filepath.Base(at) != "project" {
 		t.Errorf("it is at %s, was at %s, and resolves to %s: %v", at, first, resolved, err)
@@ -110,9 +113,8 @@ func TestThePlaceOfASuiteHasNoLinkInItsPath(t *testing.T) {
 		t.Error("its files are not back")
 	}
 	a.Place()
-	must.Do(t, os.RemoveAll(a.Dir))
-	must.Do(t, clearPlaces(root))
-	if _, err := os.Lstat(at); err == nil {
-		t.Error("the files of an attempt that is gone are left")
+	must.Do(t, clearPlaces(root, allBut(Attempt{})))
+	if _, err := os.Lstat(at); err == nil || treeBytes(a.Dir) < size {
+		t.Error("the files of an attempt that is over are not where the sweep finds them")
 	}
 }

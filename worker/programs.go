@@ -114,7 +114,9 @@ func (w *Worker) dropLeft() {
 	w.dropping.Go(func() {
 		for _, name := range names {
 			w.cfg.Programs.Drop(name)
-			removeTemp(w.cfg.Logger, w.dirs.temp.part(dirOf(w.cfg.Dir, name)))
+			dir := dirOf(w.cfg.Dir, name)
+			removeTemp(w.cfg.Logger, w.dirs.temp.part(dir))
+			_ = clearPlaces(w.cfg.Dir, func(attempt string) bool { return attempt == dir }) // else the next start does
 		}
 	})
 }

@@ -117,7 +117,11 @@ func Open(_ context.Context, cfg Config) (*Worker, error) {
 	}
 	going := make(map[string]bool)
 	for name := range w.left.ages {
-		going[Attempt{Dir: dirOf(cfg.Dir, name)}.TMPDIR()] = true
+		a := Attempt{Dir: dirOf(cfg.Dir, name)}
+		going[a.Dir], going[a.TMPDIR()] = true, true
+	}
+	if err := clearPlaces(cfg.Dir, func(attempt string) bool { return !going[attempt] }); err != nil {
+		return nil, fmt.Errorf("open worker: %w", err)
 	}
 	temp, err := openTemp(cfg.Temp, cfg.Dir, tempPlaces(), cfg.Owner, func(dir string) bool { return going[dir] })
 	if err != nil {
