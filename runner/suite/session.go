@@ -394,7 +394,7 @@ func (s *session) explainMissing(id string) {
 		s.c.leaveAbsent(id)
 		return
 	}
-	s.say(id, labmesh.TestError, 0, "there is no such test here now: it was collected, but is not found any more: are its parameters the same on every machine and in every run? --shards 1 runs all in the interpreter that collects them")
+	s.say(id, labmesh.TestError, 0, "there is no such test here now: it was collected, but is not found any more: are its parameters the same on every machine and in every run? --shards 1 on one --worker runs all in the interpreter that collects them")
 }
 
 // leaveAbsent leaves a case without a verdict to whoever runs the suite, and knows where it was collected.
