@@ -37,7 +37,8 @@ type tailer struct {
 	buf  []byte
 }
 
-// next hands all whole lines that are new to f.
+// next hands all whole lines that are new to f. What is written meanwhile is left: a program may print faster than it is read,
+// and nobody would look at its time.
 func (t *tailer) next(f func(line []byte)) error {
 	if t.file == nil {
 		file, err := t.open()
@@ -49,7 +50,11 @@ func (t *tailer) next(f func(line []byte)) error {
 		}
 		t.file, t.buf = file, make([]byte, 64<<10)
 	}
-	for {
+	info, err := t.file.Stat()
+	if err != nil {
+		return err
+	}
+	for t.read < info.Size() {
 		n, err := t.file.Read(t.buf)
 		t.read += int64(n)
 		t.feed(t.buf[:n], f)
@@ -60,6 +65,7 @@ func (t *tailer) next(f func(line []byte)) error {
 			return err
 		}
 	}
+	return nil
 }
 
 func (t *tailer) feed(p []byte, f func([]byte)) {

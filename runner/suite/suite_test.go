@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/must"
 	"github.com/labmesh/labmesh/output"
 	"github.com/labmesh/labmesh/process"
 	"github.com/labmesh/labmesh/worker"
@@ -75,6 +76,24 @@ func TestKeepEndsKeepsBoth(t *testing.T) {
 	k.add("whole")
 	if k.String() != "whole" {
 		t.Error(k.String())
+	}
+}
+
+func TestTailerReturnsWhileAProgramPrintsFasterThanItReads(t *testing.T) {
+	t.Parallel()
+	f := must.Get(os.Create(filepath.Join(t.TempDir(), "events")))(t)
+	defer f.Close()
+	tl := &tailer{open: func() (*os.File, error) { return os.Open(f.Name()) }, most: 100}
+	defer tl.close()
+	must.Get(f.WriteString("first\n"))(t)
+	lines := 0
+	must.Do(t, tl.next(func([]byte) {
+		if lines++; lines < 100 {
+			must.Get(f.WriteString("more\n"))(t)
+		}
+	}))
+	if lines != 1 {
+		t.Errorf("it read on for %d lines", lines)
 	}
 }
 
