@@ -128,6 +128,7 @@ func TestGoSuitesThatAreOdd(t *testing.T) {
 		"says/s_test.go": head("says", "\"fmt\"\n\"os\"\n") + `func TestMain(m *testing.M) { fmt.Print("before TestNothing... "); os.Exit(m.Run()) }
 func TestFirst(t *testing.T)  { t.Error("it is seen") }
 func TestSecond(t *testing.T) {}
+func TestThird(t *testing.T)  {}
 `,
 		"leaks/l_test.go": head("leaks", "\"fmt\"\n\"os\"\n") + `var ran bool
 func TestMain(m *testing.M) { m.Run(); if ran { fmt.Println("something leaked"); os.Exit(1) } }
@@ -155,7 +156,7 @@ func TestL(t *testing.T)    { t.Error("the reason") }
 		conf suite.Config
 		want string
 	}{
-		"a line without an end before the list": {suite.Config{Paths: []string{"./says"}}, "./says::TestSecond passed\n./says::TestFirst failed it is seen\n"}, // TestMain has the last word on a failure
+		"a line without an end before the list": {suite.Config{Paths: []string{"./says"}}, "./says::TestSecond passed\n./says::TestFirst failed it is seen\n./says::TestThird passed\n"}, // TestMain has the last word on a failure, and on the last test
 		"a failure after the last test":         {suite.Config{Paths: []string{"./leaks"}}, "./leaks::TestL passed\n./leaks:: error something leaked\n"},
 		"TestMain runs none":                    {suite.Config{Paths: []string{"./leaves"}}, "./leaves::TestL skipped its TestMain leaves them out\n"},
 		"TestMain drops the flags":              {suite.Config{Paths: []string{"./mute"}}, "./mute::TestM passed\n"},
