@@ -150,7 +150,7 @@ func clearPlaces(root string, over func(attempt string) bool) error {
 		if !over(strings.TrimSuffix(attempt, string(filepath.Separator)+workName)) {
 			continue
 		}
-		moveBack(attempt) // where the sweep finds it
+		moveBack(attempt)             // where the sweep finds it
 		_ = os.RemoveAll(movedTo(at)) // the next one to have the place tries again
 		if err := os.Remove(at); err != nil {
 			return err
