@@ -71,6 +71,10 @@ func WholeFile(id string) string {
 // RootVariable, in the env of a task with a bundle, says what the copy of that is to be called. It is no field: older workers would refuse that.
 const RootVariable = "MESH_TEST_ROOT"
 
+// OthersVariable, in the env of a task with Go tests, says that another worker has collected the suite: that one builds the packages without
+// tests, and gets back the tests that are not here.
+const OthersVariable = "MESH_TEST_OTHERS"
+
 // Share is a part of a suite that follows from the ids of its cases alone: in part
 // Part of Parts, counted from 0, are those whose CRC-32 (IEEE) leaves that remainder.
 type Share struct {

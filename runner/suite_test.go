@@ -36,7 +36,10 @@ type chunk struct {
 	a         worker.Attempt
 }
 
-type collected struct{ ID, File, Name, Parameters, Error, Skipped string }
+type collected struct {
+	ID, File, Name, Parameters, Error, Skipped string
+	Marked                                     bool
+}
 
 // idOf is the id of a recorded case of pytest.
 func idOf(c labmesh.TestCase) string {

@@ -245,6 +245,7 @@ const (
 	MissedSkip          = now.MissedSkip
 	NotFound            = now.NotFound
 	NothingMore         = now.NothingMore
+	OthersVariable      = now.OthersVariable
 	Pending             = now.Pending
 	Place               = now.Place
 	ProjectCharMax      = now.ProjectCharMax

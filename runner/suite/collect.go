@@ -37,6 +37,8 @@ type collected struct {
 
 	Skipped string `json:"skipped,omitempty"` // why this file skipped itself: it has this verdict
 	Leaves  bool   `json:"leaves,omitempty"`  // it seems to leave state behind, on which later tests may rely
+	Marked  bool   `json:"marked,omitempty"`  // a mark skips it here
+	has
 }
 
 // collectPython collects the tests of pytest or unittest.
@@ -49,22 +51,22 @@ func (c *pyChunk) collectPython(ctx context.Context) (labmesh.Outcome, error) {
 	if cause, message, stopped := worker.Stopped(ctx); stopped && (!s.done || s.cancelled) {
 		return labmesh.Outcome{Cause: cause, Error: message}, nil
 	}
-	list := slices.Concat(casesOf(s.found.items), s.found.selfSkipped(c.chunk), s.found.errors(c.chunk))
+	list := slices.Concat(s.found.cases(s.found.items), s.found.selfSkipped(c.chunk), s.found.errors(c.chunk))
 	for _, l := range s.found.selfSkipped(c.chunk) {
 		c.record(verdict{file: l.File, name: l.Name, verdict: labmesh.TestSkipped, message: l.Skipped})
 	}
 	if e := s.collectionEnded(exit); e != nil {
 		list = append(list, *e)
 	}
-	return c.keepCollected(list)
+	return c.keepCollected(list, s.found.has())
 }
 
-// casesOf are the cases with these ids.
-func casesOf(ids []string) []collected {
+// cases are the cases with these ids.
+func (f *found) cases(ids []string) []collected {
 	list := make([]collected, 0, len(ids))
 	for _, id := range ids {
 		file, name, params := parts(id)
-		list = append(list, collected{ID: id, File: file, Name: name, Params: params})
+		list = append(list, collected{ID: id, File: file, Name: name, Params: params, Marked: f.marked[id]})
 	}
 	return list
 }
@@ -90,13 +92,14 @@ func (f *found) selfSkipped(c *chunk) (list []collected) {
 // list reads what the interpreter of a share has found in the whole suite, as keepCollected leaves it.
 func (s *session) list() worker.Collected {
 	others := slices.Concat(s.found.selfSkipped(s.c.chunk), s.found.errors(s.c.chunk))
+	f := found{marked: maps.Clone(s.found.marked), modules: s.found.modules, imported: s.found.imported} // it is asked while the session goes on
 	return func() ([]byte, error) {
 		ids, err := s.c.readListed()
 		if err != nil {
 			return nil, err
 		}
 		var b bytes.Buffer
-		err = encodeCollected(&b, append(casesOf(ids), others...))
+		err = encodeCollected(&b, append(f.cases(ids), others...), f.has())
 		return b.Bytes(), err
 	}
 }
@@ -135,7 +138,7 @@ type collection struct {
 }
 
 // keepCollected writes the list of what was collected among the files to keep.
-func (c *chunk) keepCollected(list []collected) (labmesh.Outcome, error) {
+func (c *chunk) keepCollected(list []collected, h has) (labmesh.Outcome, error) {
 	r := collection{Framework: c.conf.Framework}
 	for _, l := range list {
 		if l.Error != "" {
@@ -149,18 +152,19 @@ func (c *chunk) keepCollected(list []collected) (labmesh.Outcome, error) {
 	}
 	if err := c.keep(collectedName, func(w io.Writer) error {
 		buffered := bufio.NewWriter(w)
-		return errors.Join(encodeCollected(buffered, list), buffered.Flush())
+		return errors.Join(encodeCollected(buffered, list, h), buffered.Flush())
 	}); err != nil {
 		return labmesh.Outcome{}, fmt.Errorf("keep the list of tests: %w", err)
 	}
 	return labmesh.Outcome{OK: true, Result: encode(r)}, nil
 }
 
-func encodeCollected(w io.Writer, list []collected) error {
+func encodeCollected(w io.Writer, list []collected, h has) error {
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
-	for i := range list {
-		if err := enc.Encode(&list[i]); err != nil {
+	for _, line := range list {
+		line.has, h = h, has{}
+		if err := enc.Encode(&line); err != nil {
 			return err
 		}
 	}

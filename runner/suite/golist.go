@@ -106,11 +106,12 @@ func (c *goChunk) collectGo(ctx context.Context) (labmesh.Outcome, error) {
 		}
 		list, without[i] = append(list, more...), rest
 	}
+	here := new(found).has()
 	if c.a.Collects != nil { // the tests need not wait for the other packages
 		known := slices.Clone(list)
 		c.a.Collects(func() ([]byte, error) {
 			var b bytes.Buffer
-			err := encodeCollected(&b, known)
+			err := encodeCollected(&b, known, here)
 			return b.Bytes(), err
 		})
 	}
@@ -121,7 +122,7 @@ func (c *goChunk) collectGo(ctx context.Context) (labmesh.Outcome, error) {
 		}
 		list = append(list, more...)
 	}
-	return c.keepCollected(list)
+	return c.keepCollected(list, here)
 }
 
 // listGo lists the tests of the n-th module. Like Go itself it reads them from the files: to ask the test programs would take as
@@ -168,7 +169,7 @@ func (c *goChunk) listGo(ctx context.Context, n int, m *goAsked) (list []collect
 			}
 			list = append(list, one)
 		}
-		if len(list) == before {
+		if len(list) == before && !c.afterOthers() {
 			rest = append(rest, p)
 		}
 	}

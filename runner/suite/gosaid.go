@@ -11,7 +11,7 @@ type goSaid struct {
 	text   keepEnds             // since the last package ended
 	builds map[string]*keepEnds // by import path: what the compiler said
 	failed map[string]string    // by import path: why the package failed
-	none   bool                 // a test program had no test to run
+	none   bool                 // the package had no test to run
 }
 
 // fail takes the event that a package failed.

@@ -121,7 +121,7 @@ func (s *goSession) ofPackage(e goEvent) {
 		s.built, s.idle = true, goIdle{}
 	case "output":
 		s.said.text.add(e.Output)
-		s.said.none = s.said.none || strings.Contains(e.Output, "no tests to run")
+		s.said.none = s.said.none || strings.Contains(e.Output, "no tests to run") || strings.HasSuffix(e.Output, "\t[no test files]\n")
 		s.clean = s.clean || e.Output == "PASS\n" || e.Output == "FAIL\n"
 	case "fail":
 		s.over = true
@@ -306,6 +306,11 @@ func (s *goSession) rest(why string, exit process.Exit) {
 	switch {
 	case s.ended > 0 && (!s.clean || s.c.conf.FailFast && s.bad > 0):
 		return // the program died, or stopped at a failure that does not count: they are still to run
+	case s.c.afterOthers() && (s.said.none || s.clean && len(s.order) > 0 || strings.Contains(why, "build constraints exclude all Go files")):
+		for _, id := range slices.Sorted(maps.Values(s.want)) {
+			s.c.leaveAbsent(id) // its file may be for another platform
+		}
+		return
 	case s.clean && s.chooses:
 		v.verdict, v.message = labmesh.TestSkipped, "its package chooses its tests itself, and leaves it out"
 	case s.clean && len(s.order) == 0 && !s.said.none:

@@ -25,6 +25,7 @@ type event struct {
 	Verdict labmesh.TestVerdict `json:"verdict"`
 	Seconds float64             `json:"seconds"`
 	Code    int                 `json:"code"`
+	Modules []string            `json:"modules"`
 	Setups  starts              `json:"setups"` // at the end: what tests share took so long, by file or class; "" is the session
 	Ahead   []string            `json:"ahead"`  // which comes next, or has just begun; none at the end
 }
@@ -32,6 +33,8 @@ type event struct {
 // Kinds of event.
 const (
 	kindItem        = "item"        // collected
+	kindMarked      = "marked"      // a mark skips a test here
+	kindModules     = "modules"     // that are installed
 	kindListed      = "listed"      // all of the suite, of which a share is run here
 	kindError       = "error"       // a file that could not be collected
 	kindSkipped     = "skipped"     // a file that skipped itself
@@ -91,12 +94,15 @@ type found struct {
 	order     []string          // of broken
 	skipped   map[string]string // by file: why it skipped itself
 	missing   []string          // cases that were asked for and are not there
-	importing string            // the file at hand
-	listed    bool              // the interpreter knows all tests of the suite, and can run each of them
+	marked    map[string]bool   // tests that a mark skips
+	modules   []string
+	imported  []string
+	importing string // the file at hand
+	listed    bool   // the interpreter knows all tests of the suite, and can run each of them
 }
 
 func newSession(c *pyChunk, cases []string) *session {
-	s := &session{c: c, cases: make(map[string]bool, len(cases)), found: found{broken: map[string]string{}, skipped: map[string]string{}}, seen: c.printed(), bad: c.badCases()}
+	s := &session{c: c, cases: make(map[string]bool, len(cases)), found: found{marked: map[string]bool{}, broken: map[string]string{}, skipped: map[string]string{}}, seen: c.printed(), bad: c.badCases()}
 	for _, id := range cases {
 		if s.cases[id] = true; c.ended[id] {
 			s.ended++ // it runs again for a port: how the interpreter ends still counts
@@ -139,7 +145,11 @@ func (s *session) line(line []byte) {
 	case kindMissing:
 		s.found.missing = append(s.found.missing, e.ID)
 	case kindImporting:
-		s.found.importing = e.ID
+		s.found.importing, s.found.imported = e.ID, append(s.found.imported, e.ID)
+	case kindMarked:
+		s.found.marked[e.ID] = true
+	case kindModules:
+		s.found.modules = e.Modules
 	case kindCollected:
 		s.found.importing, s.ahead = "", e.Ahead
 	case kindStart:
@@ -348,6 +358,9 @@ func (s *session) conclude(exit process.Exit, err error) (more bool) {
 		return false // it ended early because it was told to, as by -x
 	}
 	for _, id := range s.c.open() {
+		if s.done && s.ahead == nil && s.c.leaves(id, s.plan.Places) { // as where a conftest.py needs what this machine lacks
+			continue
+		}
 		s.say(id, labmesh.TestError, 0, fmt.Sprintf("%s ended without running it: %s\n%s", s.c.conf.Framework, how, s.c.lastWords()))
 	}
 	return false
@@ -379,22 +392,34 @@ func (s *session) file(file string, v labmesh.TestVerdict, message string) {
 
 // explainMissing gives a verdict to a case that was not found.
 func (s *session) explainMissing(id string) {
-	file, _, _ := strings.Cut(id, "::")
-	if why, ok := s.found.skipped[file]; ok {
-		s.say(id, labmesh.TestSkipped, 0, why)
+	if s.c.leaves(id, s.plan.Places) {
 		return
 	}
-	for at, why := range s.found.broken { // a file, or a class in it
-		if at == file || strings.HasPrefix(id, at+"::") {
+	within := func(at string) bool {
+		return id == at || strings.HasPrefix(id, at+"::") || strings.HasPrefix(id, at+"/")
+	} // a class, a file or a directory
+	for at, why := range s.found.skipped {
+		if within(at) {
+			s.say(id, labmesh.TestSkipped, 0, why)
+			return
+		}
+	}
+	for at, why := range s.found.broken {
+		if within(at) {
 			s.say(id, labmesh.TestError, 0, "it could not be collected: "+why)
 			return
 		}
 	}
-	if _, placed := s.plan.Places[id]; !placed && s.c.conf.Suite != "" {
-		s.c.leaveAbsent(id)
-		return
-	}
 	s.say(id, labmesh.TestError, 0, "there is no such test here now: it was collected, but is not found any more: are its parameters the same on every machine and in every run? --shards 1 on one --worker runs all in the interpreter that collects them")
+}
+
+// leaves leaves a case that is not here to others, unless it has come back from them with its place. It reports whether it did.
+func (c *pyChunk) leaves(id string, placed places) bool {
+	if _, last := placed[id]; last || c.conf.Suite == "" {
+		return false
+	}
+	c.leaveAbsent(id)
+	return true
 }
 
 // leaveAbsent leaves a case without a verdict to whoever runs the suite, and knows where it was collected.

@@ -295,7 +295,7 @@ class Plugin:
             print("labmesh: this failure could not be printed: %r" % e, file=sys.__stderr__)
 
 
-def hooks(pytest, plugin, needs, cover):
+def hooks(pytest, plugin, needs, cover, machine):
     """Hooks whose options need pytest itself."""
 
     class Wrapped:
@@ -388,6 +388,8 @@ def hooks(pytest, plugin, needs, cover):
                 settle_names(session.items, plugin, pytest.File)
                 plugin.needs = needs.Needs(session.config)
                 plugin.needs.know(session.items)
+                for item in filter(machine.marked, session.items if plugin.want is None else ()):
+                    plugin.events.write("marked", id=plugin.id_of(item))
                 plugin.choose(session.items)
             plugin.collected(session)
 
@@ -642,6 +644,7 @@ def main():
     sys.path.insert(0, HERE)
     import labmesh_cover as cover
     import labmesh_events as helpers
+    import labmesh_machine as machine
     import labmesh_needs as needs
     from labmesh_compiled import keep_compiled, keep_rewritten
     from labmesh_installed import install
@@ -653,6 +656,7 @@ def main():
     helpers.enter()
     install(plan)
     keep_compiled(plan["compiled"])
+    events.write("modules", modules=machine.modules(helpers.here))
     import pytest
 
     bound_capture()
@@ -667,9 +671,9 @@ def main():
     if paths:
         plugin = Plugin(pytest, helpers, plan, events, watch)
         sys.argv[:] = ["pytest"] + args
-        code = int(pytest.main(args, plugins=[plugin, hooks(pytest, plugin, needs, cover)]))
-        if code == NO_TESTS and plugin.share and plugin.over is None:
-            code = 0  # all that is in this share skipped itself, or others run it
+        code = int(pytest.main(args, plugins=[plugin, hooks(pytest, plugin, needs, cover, machine)]))
+        if code == NO_TESTS and not plan.get("collect") and plugin.over is None:
+            code = 0  # all that it was to run skipped itself, or others run it
         for nodeid in plugin.silent:
             events.write("end", id=plugin.ids.get(nodeid, nodeid), verdict="skipped", seconds=0, text="a plugin, or a conftest.py, had it not run")
         if os.path.exists(plan["coverage"]):

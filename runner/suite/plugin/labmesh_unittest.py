@@ -9,6 +9,7 @@ import sys
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 import labmesh_events as helpers
+import labmesh_machine as machine
 from labmesh_compiled import keep_compiled
 from labmesh_installed import install
 from labmesh_modules import is_package, load, module_name
@@ -449,8 +450,11 @@ def main():
     share, every, tests, around = plan.get("share"), [], [], {}
     claims = helpers.Claims(plan, events, name_in)
     if plan.get("collect") or share:
+        events.write("modules", modules=machine.modules(helpers.here))
         for test, name in collect(plan, events, opts, around):
             every.append((test, name))
+            if machine.decorated(type(test), getattr(test, "_testMethodName", "")):
+                events.write("marked", id=name)
             if not share or helpers.in_share(share, name):
                 events.write("item", id=name)
                 tests.append((test, name))

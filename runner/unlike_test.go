@@ -1,0 +1,92 @@
+package runner_test
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/must"
+	"github.com/labmesh/labmesh/runner/suite"
+)
+
+func TestAListSaysWhatIsSkippedAndInstalledHere(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	tree := map[string]string{"test_empty.py": "", "test_a.py": `import pytest, unittest
+class A(unittest.TestCase):
+    @unittest.skipUnless(False, "no GPU")
+    def test_gpu(self): pass
+    def test_cpu(self): pass
+@unittest.skip("no GPU")
+class B(unittest.TestCase):
+    def test_gpu(self): pass
+@pytest.mark.skipif(True, reason="no GPU")
+def test_gpu(): pass
+@pytest.mark.skipif(False, reason="no CPU")
+def test_cpu(): pass
+@pytest.mark.skipif("os._exit(1)")
+def test_later(): pass
+`}
+	for f, want := range map[suite.Framework][]string{suite.Pytest: {"A::test_gpu", "B::test_gpu", "test_gpu"}, suite.Unittest: {"A::test_gpu", "B::test_gpu"}} {
+		c := runChunk(t, tree, suite.Config{Framework: f, Collect: true})
+		var marked []string
+		for _, one := range c.collected {
+			if one.Marked {
+				marked = append(marked, one.Name)
+			}
+		}
+		var first struct{ Has, Imported []string }
+		list := must.Get(os.Open(filepath.Join(c.a.Keep(), "collected.jsonl")))(t)
+		must.Do(t, json.NewDecoder(list).Decode(&first))
+		must.Do(t, list.Close())
+		if !slices.Equal(marked, want) || !slices.Contains(first.Has, "pluggy") || !slices.Contains(first.Has, "sh") || !slices.Contains(first.Imported, "test_empty.py") {
+			t.Errorf("%s: marked are %q, imported %q, and it has %d names", f, marked, first.Imported, len(first.Has))
+		}
+	}
+}
+
+// What a machine cannot collect gets no verdict there, until it comes back with its place: then nobody else has it.
+func TestWhatIsNotHereIsLeftToOthers(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const id = "test_a.py::test_a"
+	for _, c := range []struct {
+		file, text string
+		last       labmesh.TestVerdict
+	}{
+		{"test_a.py", "import pytest; pytest.importorskip('heavy')", labmesh.TestSkipped},
+		{"test_a.py", "import heavy", labmesh.TestError},
+		{"conftest.py", "import heavy", labmesh.TestError},
+	} {
+		tree := map[string]string{"test_a.py": "def test_a(): pass"}
+		tree[c.file] = c.text
+		conf := suite.Config{Suite: "s", Framework: suite.Pytest, Cases: ids(id)}
+		if got := runChunk(t, tree, conf); len(got.cases) > 0 || !slices.Equal(got.result.Absent, conf.Cases) {
+			t.Errorf("%+v: %s%+v", c, got.verdicts(), got.result)
+		}
+		conf.Places = labmesh.PlacesOf(conf.Cases, conf.Cases)
+		if got := runChunk(t, tree, conf).verdicts(); got != id+" "+string(c.last)+"\n" {
+			t.Errorf("%+v, with its place: %s", c, got)
+		}
+	}
+}
+
+func TestGoTestsOfAnotherPlatformAreLeftToOthers(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	test := func(name string) string { return "package p\nimport \"testing\"\nfunc " + name + "(t *testing.T) {}\n" }
+	tree := map[string]string{
+		"go.mod": "module example.com/m\ngo 1.24\n", "some/a_test.go": test("TestHere"), "some/a_plan9_test.go": test("TestThere"),
+		"untested/a.go": "package p\n", "untested/a_plan9_test.go": test("TestThere"), "excluded/a_plan9_test.go": test("TestThere"),
+	}
+	absent := []string{"./some::TestThere", "./untested::TestThere", "./excluded::TestThere"}
+	b := newBed(t)
+	a := b.attempt(t, tree, suite.Config{Suite: "s", Framework: suite.Go, Cases: append(ids("./some::TestHere"), absent...)})
+	a.Task.Spec.Env = map[string]string{labmesh.OthersVariable: "1"}
+	if c := b.run(t, a); c.verdicts() != "./some::TestHere passed\n" || len(c.result.Absent) != len(absent) {
+		t.Errorf("%s%+v", c.verdicts(), c.result)
+	}
+}
