@@ -23,6 +23,7 @@ type backlog struct {
 
 // group is the cases that are kept together.
 type group struct {
+	all     []*item
 	waiting []*item // the longest first, when sorted
 	sorted  bool
 	start   float64 // seconds before the first of them, where each file has that
@@ -47,6 +48,14 @@ func (g *group) sort() {
 	g.sorted = true
 }
 
+// partFor is the group without the cases that are not for a worker.
+func (g *group) partFor(w *worker) *group {
+	if !slices.ContainsFunc(g.waiting, w.cannot) {
+		return g
+	}
+	return &group{waiting: slices.DeleteFunc(slices.Clone(g.waiting), w.cannot), start: g.start}
+}
+
 // of names what a case is kept together with: its class, or its file.
 func (u Unit) of(c Case) string {
 	if i := strings.LastIndex(c.Name, "::"); i >= 0 && u != File {
@@ -64,17 +73,13 @@ func (b *backlog) join(it *item) {
 		b.named[name] = at
 		b.groups = append(b.groups, group{})
 	}
-	it.group = at
+	it.group, b.groups[at].all = at, append(b.groups[at].all, it)
 }
 
 // wait has cases wait to be run for the first time.
 func (b *backlog) wait(items ...*item) {
 	for _, it := range items {
-		if it.chunk = 0; it.only {
-			b.stray(it)
-			continue
-		}
-		it.at = waiting
+		it.at, it.chunk = waiting, 0
 		g := &b.groups[it.group]
 		g.waiting, g.sorted = append(g.waiting, it), false
 	}
@@ -133,6 +138,11 @@ func (b *backlog) take(items []*item, id ChunkID) {
 // more reports whether there are cases to hand out.
 func (b *backlog) more() bool { return len(b.retries) > 0 || len(b.astray) > 0 || b.waiting() > 0 }
 
+// waitsFor reports whether a worker could have a case to run, or to try again.
+func (b *backlog) waitsFor(w *worker) bool {
+	return slices.ContainsFunc(b.retries, w.can) || slices.ContainsFunc(b.groups, func(g group) bool { return slices.ContainsFunc(g.waiting, w.can) })
+}
+
 func (b *backlog) waiting() (n int) {
 	for i := range b.groups {
 		n += len(b.groups[i].waiting)
@@ -165,10 +175,10 @@ func (b *backlog) guess(times *estimate.Times, start float64) {
 	}
 }
 
-// by lists the groups in which something waits, those first that have the most of something.
-func (b *backlog) by(most func(*group) float64) (order []*group) {
+// by lists the groups in which something waits for a worker, those first that have the most of something.
+func (b *backlog) by(w *worker, most func(*group) float64) (order []*group) {
 	for i := range b.groups {
-		if g := &b.groups[i]; len(g.waiting) > 0 {
+		if g := b.groups[i].partFor(w); len(g.waiting) > 0 {
 			if !g.sorted {
 				g.sort()
 			}

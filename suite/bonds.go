@@ -72,7 +72,7 @@ func worthLeaving(items []*item) (worth []*item) {
 }
 
 // complete adds what is left of a group of which a part was taken, where that is not worth setting up for again.
-func (f *filler) complete(groups []group) {
+func (f *filler) complete(w *worker, groups []group) {
 	taken, touched := map[*item]bool{}, map[int]bool{}
 	for _, it := range f.items {
 		taken[it] = true
@@ -82,7 +82,7 @@ func (f *filler) complete(groups []group) {
 			continue
 		}
 		touched[it.group] = true
-		left := slices.DeleteFunc(slices.Clone(groups[it.group].waiting), func(it *item) bool { return taken[it] })
+		left := slices.DeleteFunc(slices.Clone(groups[it.group].waiting), func(it *item) bool { return taken[it] || w.cannot(it) })
 		seconds, bond := 0.0, 0.0
 		for _, it := range left {
 			seconds, bond = seconds+it.guess, max(bond, it.bond)

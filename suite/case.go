@@ -22,6 +22,8 @@ type Case struct {
 	Quarantined bool
 	// Skipped is why it is not to be run: a file that skipped itself while it was collected. "" for all others.
 	Skipped string
+	// Marked says that a mark skips it on the worker that collected it.
+	Marked bool `json:"-"`
 	// Leaves says that it seems to leave state behind, on which later cases of its file may rely.
 	Leaves bool
 	// Home is the worker that collected it, "" when nobody knows.
@@ -39,10 +41,14 @@ func work(file, name, params string) estimate.Work {
 type Worker struct {
 	ID    labmesh.WorkerID
 	Slots int
+	// Taken is how many of the slots have tasks that are not of the suite.
+	Taken int
 	// Speed is how fast it was in earlier runs, 1 being the middle; 0 when nobody knows.
 	Speed float64
 	// Gauged is how fast its machine was when it was measured, against a reference; 0 when it was not.
 	Gauged float64
+	// Traits are what any test may be for: its platform and its devices.
+	Traits []string
 }
 
 // Options say how a suite is run.
@@ -62,6 +68,8 @@ type Options struct {
 
 	// Quarantined tells of cases that were not known before they ran; nil for none.
 	Quarantined func(id string) bool
+	// Wanted tells whether a case of a [List] is to run; nil for all.
+	Wanted func(Case) bool
 	// Together is what is never split over chunks, for tests that build on one another; "" where all may be.
 	Together Unit
 }
@@ -120,6 +128,8 @@ type Result struct {
 	Verdict labmesh.TestVerdict
 	Runs    []Run // in their order, but for the last one: it gave the verdict
 	Flaky   bool  // it passed, after it had failed
+	// Missed is a worker that went away, and might have run a case which is skipped.
+	Missed labmesh.WorkerID `json:"-"`
 }
 
 // Bad reports whether the result makes the suite fail.

@@ -121,12 +121,10 @@ func (c *chunk) idle() bool { return c.blind && len(c.left) == 0 && !c.started.I
 // reach is the place in the suite of the last case that a chunk has; -1 where it has none. Its interpreter runs cases in the order in which
 // they were collected, so it can have more that come after that.
 func (c *chunk) reach() int {
-	for _, it := range slices.Backward(c.items) {
-		if !it.only { // those are known late, and run where they are
-			return it.number
-		}
+	if len(c.items) == 0 {
+		return -1
 	}
-	return -1
+	return c.items[len(c.items)-1].number
 }
 
 // atLast reports whether a chunk has one case left, and nobody knows how long that takes.
@@ -238,14 +236,16 @@ func (u *underway) stalled(now time.Time) (id string) {
 }
 
 // busy reports whether each slot of a worker has a chunk that has begun.
-func (u *underway) busy(w *worker) bool {
-	begun := 0
+func (u *underway) busy(w *worker) bool { return u.begun(w) >= w.slots }
+
+// begun is how many chunks run on a worker.
+func (u *underway) begun(w *worker) (begun int) {
 	for _, c := range u.chunks {
 		if c.worker == w && !c.started.IsZero() {
 			begun++
 		}
 	}
-	return begun >= w.slots
+	return begun
 }
 
 // ahead is how many cases a chunk is still to run. Of those without a record it may have run some by other names.

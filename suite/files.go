@@ -17,7 +17,7 @@ const (
 // files fills a chunk with whole files, the longest first. One is split only where that is worth another start, or where nobody
 // knows and there are slots without a file.
 func (p *plan) files(s slot) []*item {
-	order := p.q.backlog.by((*group).total)
+	order := p.q.backlog.by(s.w, (*group).total)
 	goal, _ := p.goal(s)
 	goal *= s.w.Speed()
 	f := &filler{goal: math.Inf(1), room: chunkBytesMax}
@@ -37,7 +37,7 @@ func (p *plan) files(s slot) []*item {
 			}
 			f.goal = math.Inf(1)
 			continue
-		case !p.ends(s, g.seconds, g.waiting[0].number), len(f.items) > 0 && (f.seconds+g.seconds > goal || len(f.items)+len(g.waiting) > chunkCasesMax):
+		case !p.ends(s, g.seconds, g.waiting[0]), len(f.items) > 0 && (f.seconds+g.seconds > goal || len(f.items)+len(g.waiting) > chunkCasesMax):
 			continue
 		}
 		f.seconds += g.start

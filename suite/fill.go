@@ -36,11 +36,13 @@ func (p *plan) fill(s slot) (items []*item, try int) {
 }
 
 // retries are the first case to try again that may run on w, and those that go with it. The last try is made
-// on another worker than the one before it, if there is another. Each runs alone, unless an interpreter for each would take too long.
+// on another worker than the one before it, if another can. Each runs alone, unless an interpreter for each would take too long.
 func (p *plan) retries(w *worker) []*item {
 	q := p.q
-	others := slices.ContainsFunc(p.slots, func(s slot) bool { return s.w != w })
-	fits := func(it *item) bool { return it.try() <= q.opts.Retries || !others || it.Last().Worker != w.id }
+	fits := func(it *item) bool {
+		other := func(s slot) bool { return s.w != w && !s.taken && s.w.can(it) }
+		return w.can(it) && (it.try() <= q.opts.Retries || it.Last().Worker != w.id || !slices.ContainsFunc(p.slots, other))
+	}
 	at := slices.IndexFunc(q.backlog.retries, fits)
 	if at < 0 {
 		return nil
@@ -154,7 +156,7 @@ func configBytes(c *Case) int {
 // all fills a chunk with what waits, from the beginning of the suite: where one runs at a time, nothing is gained by more of them.
 func (p *plan) all(s slot) []*item {
 	f := p.q.opts.filler(s, math.Inf(1))
-	for _, it := range p.q.backlog.inOrder(func(*item) bool { return true }) {
+	for _, it := range p.q.backlog.inOrder(s.w.can) {
 		if !f.take(it) {
 			break
 		}
@@ -225,7 +227,7 @@ func (p *plan) urgent(it *item) bool {
 // regular fills a chunk: with the longest case that waits and may run there,
 // then what is left of its group, then whole groups, and if need be a part of one.
 func (p *plan) regular(s slot) []*item {
-	order := p.q.backlog.by((*group).longest)
+	order := p.q.backlog.by(s.w, (*group).longest)
 	goal, final := p.goal(s)
 	f := p.q.opts.filler(s, goal*s.w.Speed())
 	enough := wholeGroups
@@ -268,7 +270,7 @@ func (p *plan) regular(s slot) []*item {
 			}
 		}
 	}
-	f.complete(p.q.backlog.groups)
+	f.complete(s.w, p.q.backlog.groups)
 	if p.waits-f.seconds < crumbs*s.start()*s.w.Speed() { // crumbs
 		f.goal = math.Inf(1)
 		taken := make(map[*item]bool, len(f.items))
@@ -288,17 +290,20 @@ func (p *plan) regular(s slot) []*item {
 
 // allowed reports whether a case may run in a slot: it ends there before all is
 // over, or no other slot would end it sooner.
-func (p *plan) allowed(s slot, it *item) bool { return p.ends(s, it.guess, it.number) }
+func (p *plan) allowed(s slot, it *item) bool { return s.w.can(it) && p.ends(s, it.guess, it) }
 
-// ends reports it of what takes so many seconds at speed 1, and has this place in the suite.
-func (p *plan) ends(s slot, seconds float64, number int) bool {
+// ends reports it of what takes so many seconds at speed 1, and begins with this case.
+func (p *plan) ends(s slot, seconds float64, it *item) bool {
 	here := s.begins() + seconds/s.w.Speed()
 	if here <= p.rest() {
 		return true
 	}
 	for _, o := range p.slots {
-		goesOn := o.grows() && o.last.reach() < number
-		if o.anew = o.grows() && !goesOn; (o.w != s.w || goesOn && !s.grows()) && o.begins()+seconds/o.w.Speed() < here {
+		if o.taken && !s.taken {
+			continue
+		}
+		goesOn := o.grows() && o.last.reach() < it.number
+		if o.anew = o.grows() && !goesOn; (o.w != s.w || o.taken != s.taken || goesOn && !s.grows()) && o.w.can(it) && o.begins()+seconds/o.w.Speed() < here {
 			return false
 		}
 	}

@@ -22,12 +22,6 @@ type Report struct {
 	Package func(file string) string      // the import path of a package, where files are those of Go; else nil
 }
 
-// CollectError is a file whose cases could not be collected.
-type CollectError struct {
-	File    string `json:"file"`
-	Message string `json:"message"`
-}
-
 // WriteJUnit writes one valid JUnit file of the whole suite, a testsuite for each file of it.
 func (r Report) WriteJUnit(w io.Writer) error {
 	doc := junit.Report{Name: junit.Text(r.Name)}

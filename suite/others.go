@@ -2,6 +2,7 @@ package suite
 
 import (
 	"maps"
+	"path"
 	"regexp"
 	"slices"
 
@@ -19,44 +20,138 @@ func alias(c *Case) string {
 	return c.File + "::" + chance.ReplaceAllString(c.Name+"["+c.Params+"]", "#")
 }
 
-// Others takes the cases that another worker than the first one has collected. What only that one has is added, for it
-// to run; a file that skipped itself, and did not there, counts as skipped no more. A case that has the same name as one that
-// is missing there, but for numbers, is that one.
-func (q *Queue) Others(cases []Case) (added int) {
+// lists merges what workers have collected into a queue.
+type lists struct {
+	q      *Queue
+	all    listers
+	tested map[string]bool // files that have cases somewhere, and the directories above them
+}
+
+// Listed takes what a worker has collected, beginning with the list that the queue was made of. What is new is added, for those to
+// run who have it. A file that skipped itself counts as skipped only as long as it has cases nowhere.
+func (q *Queue) Listed(l List) {
+	w, before := q.meet(l.By), q.lists.all
+	if w.self != 0 || before+1 == 0 {
+		return // it has told already, or there is no bit left
+	}
+	w.self, w.has = before+1, setOf(l.Has)
+	q.lists.all |= w.self
+	compare(q.workers)
+	q.lists.merge(w, q.lists.wanted(l.Cases), before)
+	if q.opts.Together != "" {
+		q.backlog.keepTogether(q.lists.all)
+	}
+	for _, id := range q.out.ids() {
+		if c := q.out.chunks[id]; c.Try == 1 {
+			q.backlog.wait(c.giveBack(c.worker.misses)...)
+		}
+	}
+	q.skips.open = slices.Clone(q.verdicts.items)
+}
+
+// wanted are those of some cases that the suite is to have. It forgets the skips of files that have cases now.
+func (ls *lists) wanted(cases []Case) []Case {
+	for i := range cases {
+		for at := cases[i].File; cases[i].Skipped == "" && !ls.tested[at]; at = path.Dir(at) {
+			ls.tested[at] = true
+		}
+	}
+	ls.q.verdicts.remove(func(it *item) bool {
+		return it.Verdict == labmesh.TestSkipped && ls.outdone(it.Case.File, it.Case.Name)
+	})
+	return slices.DeleteFunc(slices.Clone(cases), func(c Case) bool {
+		return c.Skipped != "" && ls.outdone(c.File, c.Name) || ls.q.opts.Wanted != nil && !ls.q.opts.Wanted(c)
+	})
+}
+
+// outdone reports whether what skipped itself is a file or directory that has cases on another worker.
+func (ls *lists) outdone(file, name string) bool { return name == "" && ls.tested[file] }
+
+// merge notes which cases a worker has. New ones come after the case that they follow there: the workers before it lack them.
+// A case that is called like one that is missing there, but for numbers, is that one.
+func (ls *lists) merge(w *worker, cases []Case, before listers) {
+	v, missing := &ls.q.verdicts, ls.missing(w, cases)
+	after, added := map[*item][]*item{}, map[*item]bool{}
+	var last *item
+	for _, c := range cases {
+		it := v.byWork[c.work()]
+		if it == nil || it.strange {
+			if name := alias(&c); len(missing[name]) > 0 {
+				it, missing[name] = missing[name][0], missing[name][1:]
+			} else {
+				it = ls.add(c, it)
+				it.lacks, after[last], added[it] = before, append(after[last], it), true
+			}
+		}
+		if it.lacks &^= w.self; c.Marked {
+			it.marks |= w.self
+		}
+		if !added[it] {
+			last = it
+		}
+	}
+	if len(added) == 0 {
+		return
+	}
+	ordered := after[nil]
+	for _, it := range v.items {
+		if !added[it] {
+			ordered = append(append(ordered, it), after[it]...)
+		}
+	}
+	v.arrange(ordered)
+	for _, c := range ls.q.out.chunks {
+		slices.SortStableFunc(c.items, inSuite)
+	}
+}
+
+// missing notes which cases a worker lacks by their names, and returns them by their aliases.
+func (ls *lists) missing(w *worker, cases []Case) map[string][]*item {
 	there := make(map[estimate.Work]bool, len(cases))
-	ran := map[string]bool{}
 	for i := range cases {
 		there[cases[i].work()] = true
-		ran[cases[i].File] = ran[cases[i].File] || cases[i].Skipped == ""
 	}
-	missing := map[string]int{}
-	for _, it := range q.verdicts.items {
-		if it.Case.Skipped == "" && !there[it.Case.work()] {
-			missing[alias(&it.Case)]++
-		}
-	}
-	q.verdicts.remove(func(it *item) bool { return it.Case.Skipped != "" && ran[it.Case.File] })
-	for _, c := range cases {
-		if q.verdicts.byWork[c.work()] != nil || c.Skipped != "" {
+	missing := map[string][]*item{}
+	for _, it := range ls.q.verdicts.items {
+		if it.strange || it.Case.Skipped != "" || there[it.Case.work()] {
 			continue
 		}
-		if name := alias(&c); missing[name] > 0 {
-			missing[name]--
-			continue
+		if it.lacks |= w.self; ls.q.opts.Start == 0 { // the names of Go are read from its files
+			name := alias(&it.Case)
+			missing[name] = append(missing[name], it)
 		}
-		it := q.verdicts.add(c)
-		q.backlog.join(it)
-		it.only, it.guess = true, q.times.Of(c.work()).Seconds
-		if own := q.out.begunWith(it); own != nil {
-			it.at, it.chunk = out, own.ID
-			own.items, own.left[it] = append(own.items, it), it.guess
-			own.rest += it.guess
-		} else {
-			q.backlog.wait(it)
-		}
-		added++
 	}
-	return added
+	return missing
+}
+
+// add makes a case known that no list had before. Ran is what became of it where its record came first, else nil.
+func (ls *lists) add(c Case, ran *item) *item {
+	q, it := ls.q, ran
+	if ran == nil {
+		it = q.verdicts.add(c)
+	}
+	c.Quarantined = it.Case.Quarantined // so it was counted
+	if it.Case, it.strange, it.late = c, false, true; c.Skipped != "" {
+		return it
+	}
+	q.backlog.join(it)
+	it.guess = it.estimate(q.times).Seconds
+	switch own := q.out.begunWith(it); {
+	case ran != nil:
+		if own != nil {
+			own.strange = max(own.strange-1, 0)
+		}
+		if q.verdicts.settle(it) {
+			q.backlog.retry(it)
+		}
+	case own != nil:
+		it.at, it.chunk = out, own.ID
+		own.items, own.left[it] = append(own.items, it), it.guess
+		own.rest += it.guess
+	default:
+		q.backlog.wait(it)
+	}
+	return it
 }
 
 // renamed settles the cases that a chunk ran by other names, and returns those to be tried again. A chunk that began before the
@@ -72,7 +167,7 @@ func (v *verdicts) renamed(c *chunk, src Source) (again []*item) {
 	}
 	left, home := map[string][]*item{}, labmesh.WorkerID("")
 	for _, it := range c.items {
-		if _, ok := c.left[it]; ok && !it.only {
+		if _, ok := c.left[it]; ok && !it.late {
 			home = it.Case.Home
 			left[kin(it, home)] = append(left[kin(it, home)], it)
 		}
@@ -104,25 +199,25 @@ func (v *verdicts) renamed(c *chunk, src Source) (again []*item) {
 	return again
 }
 
-// begunWith is the chunk that has a case since before it was known; nil where there is none.
+// begunWith is the chunk that has a case since before it was known, or may have; nil where there is none.
 func (u *underway) begunWith(it *item) *chunk {
 	for _, c := range u.chunks {
-		if c.blind && c.Worker == it.Case.Home && c.share.Holds(it.Case.ID) {
+		if c.blind && (c.Worker == it.Case.Home || c.worker.self == 0) && c.share.Holds(it.Case.ID) {
 			return c
 		}
 	}
 	return nil
 }
 
-// strays are cases for their own worker: cases that only it has, and cases to be found by their places there, where others have no test
-// of their names. Where it is gone, others look for them.
+// strays are cases for the worker that collected them, to be found by their places there, where others have no test
+// of their names. Where it is gone or busy, or would skip them, others look for them.
 func (p *plan) strays(w *worker) []*item {
-	there := func(id labmesh.WorkerID) bool {
-		return slices.ContainsFunc(p.q.workers, func(w *worker) bool { return w.id == id })
+	atHome := func(it *item) bool {
+		return slices.ContainsFunc(p.slots, func(s slot) bool { return s.w.id == it.Case.Home && s.w.can(it) && (!s.taken || w.self == 0) })
 	}
 	f, try, home := &filler{room: chunkBytesMax / 2}, 0, labmesh.WorkerID("")
 	for _, it := range p.q.backlog.astray {
-		if of := it.Case.Home; of != w.id && there(of) || try > 0 && (of != home || it.try() != try) {
+		if of := it.Case.Home; w.cannot(it) || of != w.id && atHome(it) || try > 0 && (of != home || it.try() != try) {
 			continue
 		}
 		try, home = it.try(), it.Case.Home

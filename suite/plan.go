@@ -34,6 +34,8 @@ const (
 	// aheadSeconds before a slot is free its next chunk is handed out, so that word of it
 	// is there when the slot is.
 	aheadSeconds = 0.6
+	// takenSeconds is how long a slot is thought to stay taken. A suite that ends sooner does not ask for it.
+	takenSeconds = 10
 
 	// sureLeast is the part of what waits whose time must be known for the rest to be handed out at once, where
 	// the times proved right: awayTimes the usual error is less than the start of a chunk.
@@ -60,6 +62,7 @@ type slot struct {
 	w      *worker
 	free   float64 // seconds from now
 	queued int     // chunks handed out that it has not begun
+	taken  bool    // by another task, perhaps for hours: a chunk may wait for it, and no plan counts on that
 	anew   bool    // what it runs is to make room for a fresh interpreter
 	soon   bool    // it has one case left, and nobody knows for how long
 	last   *chunk  // of those it has or is to have
@@ -79,7 +82,7 @@ func (s *slot) after() int {
 }
 
 // idle reports whether the slot has nothing to do, or is about to.
-func (s *slot) idle() bool { return s.free <= aheadSeconds && s.queued == 0 }
+func (s *slot) idle() bool { return s.free <= aheadSeconds && s.queued == 0 && !s.taken }
 
 // start is how long a slot needs besides the cases that it is given now, in seconds.
 func (s *slot) start() float64 {
@@ -93,6 +96,9 @@ func (s *slot) start() float64 {
 func (s *slot) begins() float64 {
 	if s.grows() {
 		return s.free
+	}
+	if s.taken {
+		return s.free + s.w.start.Seconds + takenSeconds
 	}
 	return s.free + s.w.start.Seconds
 }
@@ -115,8 +121,9 @@ func newPlan(q *Queue, now time.Time) *plan {
 	p := &plan{q: q, now: now, parts: parting{q, now, map[*chunk]*item{}}}
 	for _, w := range q.workers {
 		at := len(p.slots)
-		for range w.slots {
-			p.slots = append(p.slots, slot{w: w})
+		room := w.room(q.out.begun(w), now)
+		for i := range w.slots {
+			p.slots = append(p.slots, slot{w: w, taken: i >= room})
 		}
 		mine := p.slots[at:]
 		if len(mine) == 0 {
@@ -156,7 +163,7 @@ func newPlan(q *Queue, now time.Time) *plan {
 			}
 		}
 	}
-	pieces := len(p.slots)
+	pieces := p.freeFirst()
 	if q.opts.Parallel > 0 {
 		pieces = min(pieces, q.opts.Parallel)
 	}
@@ -187,6 +194,25 @@ func newPlan(q *Queue, now time.Time) *plan {
 	return p
 }
 
+// freeFirst puts the slots that are taken behind the others, and returns how many the plan counts on.
+func (p *plan) freeFirst() int {
+	slices.SortStableFunc(p.slots, takenLast)
+	if n := slices.IndexFunc(p.slots, func(s slot) bool { return s.taken }); n > 0 {
+		return n
+	}
+	return len(p.slots)
+}
+
+func takenLast(a, b slot) int {
+	switch {
+	case a.taken == b.taken:
+		return 0
+	case a.taken:
+		return 1
+	}
+	return -1
+}
+
 // rest is how long it takes from now if all slots finish together.
 func (p *plan) rest() float64 { return p.work / p.speed }
 
@@ -206,7 +232,7 @@ func (p *plan) chunk() (*chunk, slot) {
 	ready := slices.DeleteFunc(slices.Clone(p.slots), func(s slot) bool {
 		return s.free > aheadSeconds && !s.soon || s.queued > 0 || s.grows() && !s.last.asked.IsZero()
 	})
-	slices.SortStableFunc(ready, func(a, b slot) int { return cmp.Compare(a.free, b.free) })
+	slices.SortStableFunc(ready, func(a, b slot) int { return cmp.Or(takenLast(a, b), cmp.Compare(a.free, b.free)) })
 	for _, one := range ready {
 		for _, s := range one.ways() {
 			if items, try := p.fill(s); len(items) > 0 {

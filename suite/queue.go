@@ -23,6 +23,8 @@ type Queue struct {
 	verdicts verdicts
 	backlog  backlog
 	out      underway
+	lists    lists
+	skips    skips
 	workers  []*worker                    // the fastest first
 	known    map[labmesh.WorkerID]*worker // all that were there once
 
@@ -43,6 +45,7 @@ func New(cases []Case, opts Options) *Queue {
 		times: estimate.NewTimes(usual), start: estimate.Start{Seconds: opts.Start},
 	}
 	q.verdicts = verdicts{opts: &q.opts, byWork: make(map[estimate.Work]*item, len(cases)), called: map[report]string{}, down: map[string]bool{}}
+	q.lists, q.skips = lists{q: q, tested: map[string]bool{}}, skips{q: q}
 	q.backlog = backlog{together: opts.Together, named: map[string]int{}}
 	for _, c := range cases {
 		if q.verdicts.byWork[c.work()] != nil {
@@ -57,10 +60,7 @@ func New(cases []Case, opts Options) *Queue {
 			q.backlog.wait(it)
 		}
 	}
-	if opts.Divisible {
-		bind(q.verdicts.items, opts.Setups)
-		joinFiles(q.verdicts.items)
-	}
+	q.verdicts.arrange(q.verdicts.items)
 	return q
 }
 
@@ -71,14 +71,20 @@ func (q *Queue) SetWorkers(ws []Worker) {
 		calibrated[i] = w.Gauged
 	}
 	middle := estimate.Middle(calibrated)
-	q.workers = q.workers[:0]
+	before := q.workers
+	q.workers = nil
 	for _, w := range ws {
 		have := q.meet(w.ID)
 		if have.slots, have.Before, have.Measured = w.Slots, w.Speed, 0; w.Gauged > 0 {
 			have.Measured = w.Gauged / middle
 		}
+		if have.self != 0 && !slices.Contains(before, have) { // it is back
+			q.skips.open = slices.Clone(q.verdicts.items)
+		}
+		have.traits, have.taken = w.Traits, w.Taken
 		q.workers = append(q.workers, have)
 	}
+	compare(q.workers)
 	slices.SortFunc(q.workers, func(a, b *worker) int {
 		return cmp.Or(cmp.Compare(b.Speed(), a.Speed()), strings.Compare(string(a.id), string(b.id)))
 	})
@@ -106,12 +112,13 @@ func (q *Queue) guess(now time.Time) {
 func (q *Queue) Opened(id labmesh.WorkerID, s Share, now time.Time) *Chunk {
 	q.guess(now)
 	var items []*item
+	w := q.meet(id)
 	for _, it := range q.verdicts.items {
-		if it.at == waiting && !it.Case.Whole && s.Holds(it.Case.ID) {
+		if it.at == waiting && !it.Case.Whole && !w.misses(it) && s.Holds(it.Case.ID) {
 			items = append(items, it)
 		}
 	}
-	c := newChunk(q.meet(id), items, 1)
+	c := newChunk(w, items, 1)
 	c.blind, c.share, c.lingers, c.grows = true, s, s != all, q.opts.Divisible
 	q.hand(c, now)
 	return &c.Chunk
@@ -119,6 +126,7 @@ func (q *Queue) Opened(id labmesh.WorkerID, s Share, now time.Time) *Chunk {
 
 // Next says what to do now. It is to be asked after everything that happened, and a few times a second.
 func (q *Queue) Next(now time.Time) (orders []Order) {
+	q.skips.offer()
 	q.guess(now)
 	change := rebalance{q, newPlan(q, now), now}
 	orders = slices.Concat(change.recall(), change.yield(), change.balance(), q.out.tell())
@@ -203,7 +211,13 @@ func (q *Queue) Recorded(id ChunkID, src Source, from int, cases []labmesh.TestC
 }
 
 func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
+	if tc.Verdict == labmesh.TestSkipped && q.lists.outdone(tc.File, tc.Name) {
+		return
+	}
 	it := q.verdicts.of(c, src, &tc)
+	if c.worker.misses(it) && notRun(tc.Verdict) {
+		return
+	}
 	if it.Case.Skipped != "" || c.Try > 1 && c.items[0].Case.Whole && it.Verdict != "" && !it.Verdict.Bad() {
 		return // it has its verdict, and is run again for the sake of others in its file
 	}
@@ -238,6 +252,9 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 	}
 	if q.verdicts.ran(it, Run{tc, src}, mine) {
 		q.backlog.retry(it)
+	}
+	if mine && tc.Verdict == labmesh.TestSkipped {
+		q.skips.open = append(q.skips.open, it)
 	}
 }
 
@@ -308,6 +325,7 @@ func (q *Queue) Ended(id ChunkID, src Source, end End, now time.Time) {
 	c.worker.ended(c, end, now)
 	if c.blind {
 		q.backlog.retry(q.verdicts.renamed(c, src)...)
+		q.skips.open = append(q.skips.open, c.items...)
 	}
 	absent := setOf(end.Absent)
 	first := true
@@ -364,7 +382,10 @@ func (q *Queue) Results() []Result {
 
 // Final are the results of a suite that has ended, with their counts.
 func (q *Queue) Final() (results []Result, counts Counts) {
-	results = q.Results()
+	results = make([]Result, len(q.verdicts.items))
+	for i, it := range q.verdicts.items {
+		results[i] = q.skips.final(it)
+	}
 	placeShared(results)
 	for i := range results {
 		counts.add(&results[i], 1)

@@ -372,7 +372,8 @@ func TestTestsThatOnlySomeMachinesHaveRunThere(t *testing.T) {
 		}
 		q := suite.New(append(at(first, casesOf(has[first]...)), suite.Case{ID: "g.py", File: "g.py", Skipped: "no device", Home: first}), suite.Options{})
 		q.SetWorkers([]suite.Worker{{ID: "a", Slots: 1, Speed: 1}, {ID: "b", Slots: 1, Speed: 1}})
-		q.Others(append(at(second, casesOf(has[second]...)), suite.Case{ID: "g.py::x", File: "g.py", Name: "x", Home: second}))
+		q.Listed(suite.List{By: first, Cases: casesOf(has[first]...)})
+		q.Listed(suite.List{By: second, Cases: append(at(second, casesOf(has[second]...)), suite.Case{ID: "g.py::x", File: "g.py", Name: "x", Home: second})})
 		ran := map[string]labmesh.WorkerID{}
 		for now := start; !q.Done(); now = now.Add(time.Second) {
 			for _, o := range q.Next(now) {

@@ -55,10 +55,10 @@ type rebalance struct {
 // recall takes back chunks that have not begun and will not soon, and with a
 // stopped queue all.
 func (r rebalance) recall() (orders []Order) {
-	idle := 0
+	var idle []*worker
 	for _, s := range r.plan.slots {
-		if s.free == 0 && s.queued == 0 {
-			idle++
+		if s.idle() && s.free <= wallLeast {
+			idle = append(idle, s.w)
 		}
 	}
 	for _, id := range r.q.out.ids() {
@@ -73,9 +73,17 @@ func (r rebalance) recall() (orders []Order) {
 			continue
 		case !slices.Contains(r.q.workers, c.worker):
 			why = "its worker went away before it began"
-		case idle > 0 && r.now.Sub(c.handed) > startPatience && !r.q.out.busy(c.worker): // it has other tasks to do
+		case !r.stuck(c):
+			continue
+		case slices.ContainsFunc(idle, c.relievedBy):
 			why = "another worker is free"
-			idle--
+			if begun := r.q.out.begun(c.worker); c.worker.room(begun, r.now) > begun { // as where it waits for memory, or a GPU
+				c.worker.stuck = r.now.Add(setAside)
+			}
+			at := slices.IndexFunc(idle, c.relievedBy)
+			idle = slices.Delete(idle, at, at+1)
+		case min(r.now.Sub(c.handed), r.now.Sub(c.worker.freed)) > hopePatience && r.q.skips.giveUp(c):
+			why = NoTimeForSkips
 		default:
 			continue
 		}
@@ -83,6 +91,20 @@ func (r rebalance) recall() (orders []Order) {
 		orders = append(orders, Order{Withdraw: id, Why: why})
 	}
 	return orders
+}
+
+// relievedBy reports whether another worker could do the work of a chunk, or some of it.
+func (c *chunk) relievedBy(w *worker) bool {
+	return len(c.items) == 0 || w != c.worker && slices.ContainsFunc(c.items, w.can)
+}
+
+// stuck reports whether a chunk that has not begun waits for tasks that are not of the suite.
+func (r rebalance) stuck(c *chunk) bool {
+	begun, patience := r.q.out.begun(c.worker), startPatience
+	if c.worker.room(begun, r.now) == begun {
+		patience = balanceAfter
+	}
+	return begun < c.worker.slots && r.now.Sub(c.handed) > patience && r.now.Sub(c.worker.freed) > balanceAfter // else it is about to begin
 }
 
 // yield ends interpreters that wait for more cases while a chunk waits for a slot of their worker. Other tasks have the
@@ -103,7 +125,7 @@ func (r rebalance) yield() (orders []Order) {
 // balance has the slots that would be done last leave something to one that nothing waits for: a chunk
 // that has not begun, or cases of the one that runs.
 func (r rebalance) balance() []Order {
-	if r.q.verdicts.stopped != "" || len(r.q.backlog.retries) > 0 || r.q.backlog.waiting() > 0 {
+	if r.q.verdicts.stopped != "" {
 		return nil
 	}
 	if most := r.q.opts.Parallel; most > 0 && len(r.q.out.chunks) >= most {
@@ -116,14 +138,19 @@ func (r rebalance) balance() []Order {
 	}
 	slots := slices.Clone(r.plan.slots)
 	slices.SortStableFunc(slots, func(a, b slot) int { return cmp.Compare(a.free, b.free) })
-	at := slices.IndexFunc(slots, func(s slot) bool { return s.queued == 0 && (s.free <= aheadSeconds || s.soon) })
-	if at < 0 {
-		return nil
-	}
-	for i := len(slots) - 1; i > at; i-- {
-		for _, to := range slots[at].ways() {
-			if o, ok := r.leave(&slots[i], &to, slots); ok {
-				return []Order{o}
+	seen := map[listers]bool{}
+	for at, s := range slots {
+		if s.taken || s.queued > 0 || s.free > aheadSeconds && !s.soon || seen[s.w.like] {
+			continue
+		}
+		if seen[s.w.like] = true; r.q.backlog.waitsFor(s.w) {
+			return nil
+		}
+		for i := len(slots) - 1; i > at; i-- {
+			for _, to := range s.ways() {
+				if o, ok := r.leave(&slots[i], &to, slots); ok {
+					return []Order{o}
+				}
 			}
 		}
 	}
@@ -134,7 +161,7 @@ func (r rebalance) balance() []Order {
 func spread(from *slot, slots []slot) float64 {
 	work, speed := from.free*from.w.Speed(), from.w.Speed()
 	for i := range slots {
-		if s := &slots[i]; s.queued == 0 && s.free <= aheadSeconds && s.begins() < from.free {
+		if s := &slots[i]; s.idle() && s.begins() < from.free {
 			work += s.begins() * s.w.Speed()
 			speed += s.w.Speed()
 		}
@@ -151,7 +178,7 @@ func (r rebalance) leave(from, to *slot, slots []slot) (o Order, ok bool) {
 	}
 	if c.started.IsZero() {
 		if r.now.Sub(c.handed) < balanceAfter || seconds < to.w.start.Seconds*from.w.Speed() || !r.q.out.busy(c.worker) ||
-			slices.ContainsFunc(c.items, func(it *item) bool { return it.moved }) {
+			slices.ContainsFunc(c.items, func(it *item) bool { return it.moved }) || !slices.ContainsFunc(c.items, to.w.can) {
 			return o, false
 		}
 		c.recalled = true
@@ -167,13 +194,13 @@ func (r rebalance) leave(from, to *slot, slots []slot) (o Order, ok bool) {
 	over := max(overPart*(1+to.w.Speed()/from.w.Speed()), 1) // even so the idle slot ends first
 	whole := c.blind && c.share == all
 	if whole && to.grows() && seconds > growLeast {
-		items = r.plan.parts.leave(c, c.beyond(from.free*from.w.Speed()/float64(keepPart*len(slots)), to.after(), r.plan.urgent), to)
+		items = r.plan.parts.leave(c, c.beyond(from.free*from.w.Speed()/float64(keepPart*len(slots)), to, r.plan.urgent), to)
 	}
 	if whole && !to.grows() {
 		seconds = max(seconds, spread(from, slots))
 	}
 	if len(items) == 0 {
-		items = r.plan.parts.leave(c, c.later(seconds, over, to.after()), to)
+		items = r.plan.parts.leave(c, c.later(seconds, over, to), to)
 	}
 	if len(items) == 0 || !to.grows() && c.takes(items)/from.w.Speed() < max(divideWorth, to.start()) {
 		return o, false
@@ -202,17 +229,17 @@ func (c *chunk) takes(items []*item) (seconds float64) {
 	return seconds
 }
 
-// spare are the cases that a chunk can give back: not the one that runs, nor those that its worker alone has.
-func (c *chunk) spare() []*item {
+// spare are the cases that a chunk can leave to a worker: not the one that runs.
+func (c *chunk) spare(w *worker) []*item {
 	left := slices.DeleteFunc(slices.Clone(c.items), func(it *item) bool { _, left := c.left[it]; return !left })
-	return slices.DeleteFunc(left[min(len(left), 1):], func(it *item) bool { return it.only })
+	return slices.DeleteFunc(left[min(len(left), 1):], w.cannot)
 }
 
-// later are the last cases of a chunk that take so many seconds at speed 1, as far as they come after a place in the suite.
+// later are the last cases of a chunk that take so many seconds at speed 1, as far as a slot can have them.
 // One of them may be longer than what is left of that, by the factor over.
 // Where none are worth setting up for again, it leaves as many as the other slot still ends sooner, as when both set up at the same time.
-func (c *chunk) later(seconds, over float64, after int) []*item {
-	items := c.last(seconds, over, after)
+func (c *chunk) later(seconds, over float64, to *slot) []*item {
+	items := c.last(seconds, over, to)
 	if worth := worthLeaving(items); len(worth) > 0 || len(items) == 0 {
 		return worth
 	}
@@ -220,13 +247,13 @@ func (c *chunk) later(seconds, over float64, after int) []*item {
 	if seconds -= bond / 2; seconds < max(divideWorth, bondPart*bond) {
 		return nil
 	}
-	return c.last(seconds, 1, after)
+	return c.last(seconds, 1, to)
 }
 
 // last is later without regard to what cases share.
-func (c *chunk) last(seconds, over float64, after int) (items []*item) {
-	for _, it := range slices.Backward(c.spare()) {
-		if it.guess <= seconds*over && it.number > after {
+func (c *chunk) last(seconds, over float64, to *slot) (items []*item) {
+	for _, it := range slices.Backward(c.spare(to.w)) {
+		if it.guess <= seconds*over && it.number > to.after() {
 			seconds -= it.guess
 			items = append(items, it)
 		}
@@ -236,9 +263,9 @@ func (c *chunk) last(seconds, over float64, after int) (items []*item) {
 }
 
 // beyond are the cases of a chunk that come after those which it does in so many seconds at speed 1, or from the first urgent one on, as far as
-// they come after a place in the suite.
-func (c *chunk) beyond(seconds float64, after int, urgent func(*item) bool) []*item {
-	items, more := c.spare(), seconds
+// a slot can have them.
+func (c *chunk) beyond(seconds float64, to *slot, urgent func(*item) bool) []*item {
+	items, more := c.spare(to.w), seconds
 	seconds -= c.rest
 	for _, it := range items {
 		seconds += it.guess // so what it keeps anyway is taken off
@@ -247,7 +274,7 @@ func (c *chunk) beyond(seconds float64, after int, urgent func(*item) bool) []*i
 		if seconds -= it.guess; urgent(it) {
 			seconds, more = -1, 0
 		}
-		return seconds < 0 && it.number > after
+		return seconds < 0 && it.number > to.after()
 	})
 	if at < 0 {
 		return nil

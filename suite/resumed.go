@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"slices"
 	"time"
 
 	"github.com/labmesh/labmesh"
@@ -11,14 +12,18 @@ import (
 func (q *Queue) Resumed(src Source, cases []labmesh.TestCase, now time.Time) {
 	q.guess(now)
 	var items []*item
-	seen := map[*item]bool{}
+	seen, failed := map[*item]bool{}, false
 	for _, tc := range cases {
 		it := q.verdicts.byWork[work(tc.File, tc.Name, tc.Params)]
+		failed = failed || tc.Verdict.Bad() || it != nil && it.Verdict.Bad() // that counts also where nobody has the test any more
+		if it != nil && !it.strange && it.Case.Skipped == "" && it.Verdict == labmesh.TestSkipped && !seen[it] {
+			q.skips.again(it) // it was given to another worker
+		}
 		if it != nil && !it.Case.Whole && (it.at == waiting || it.at == retrying) && !seen[it] {
 			items, seen[it] = append(items, it), true
 		}
 	}
-	if len(items) == 0 {
+	if len(items) == 0 && !failed || slices.ContainsFunc(q.verdicts.items, func(it *item) bool { return it.Case.Whole }) {
 		return
 	}
 	w := q.meet(src.Worker)

@@ -114,31 +114,38 @@ func Openings(slots, files, busy int, part bool) []Share {
 	return shares
 }
 
-// Pick is the part of the cases that s asks for. The parts of a suite have
-// nothing in common, are about equal in number and depend on nothing but the ids, so that
-// machines that know nothing of each other run all of it between them. What belongs together is in one part.
-func (s Shards) Pick(cases []Case, together Unit) []Case {
-	if s.Part == 0 {
-		return cases
+// Has reports whether a case is in the part that s asks for. That depends on its id alone, not on which other cases there are:
+// the parts may be collected on unlike machines, and still run all of the suite between them. What belongs together is in one part.
+func (s Shards) Has(c Case, together Unit) bool {
+	unit := c.ID
+	switch {
+	case s.Part == 0:
+		return true
+	case together != "":
+		unit = together.of(c)
+	case unsteady(c.ID):
+		unit = c.File + "::" + c.Name
 	}
-	unit := func(c Case) string {
-		if together == "" {
-			return c.ID
-		}
-		return together.of(c)
+	return int(crc32.ChecksumIEEE([]byte(unit))%uint32(s.Parts)) == s.Part-1
+}
+
+// Deal is the part that s asks for of the files of a command. All parts know the same files, so each can have as many.
+func (s Shards) Deal(files []string) []string {
+	if s.Part == 0 {
+		return files
 	}
 	hashes := map[string]uint64{}
-	for _, c := range cases {
+	for _, file := range files {
 		h := fnv.New64a()
-		h.Write([]byte(unit(c))) // it cannot fail
-		hashes[unit(c)] = h.Sum64()
+		h.Write([]byte(file)) // it cannot fail
+		hashes[file] = h.Sum64()
 	}
-	units := slices.SortedFunc(maps.Keys(hashes), func(a, b string) int {
+	dealt := slices.SortedFunc(maps.Keys(hashes), func(a, b string) int {
 		return cmp.Or(cmp.Compare(hashes[a], hashes[b]), strings.Compare(a, b))
 	})
 	mine := map[string]bool{}
-	for place, u := range units {
-		mine[u] = place%s.Parts == s.Part-1
+	for place, file := range dealt {
+		mine[file] = place%s.Parts == s.Part-1
 	}
-	return slices.DeleteFunc(slices.Clone(cases), func(c Case) bool { return !mine[unit(c)] })
+	return slices.DeleteFunc(slices.Clone(files), func(file string) bool { return !mine[file] })
 }

@@ -93,7 +93,7 @@ func (p *parting) take(s slot, items []*item) []*item {
 	after := s.after()
 	for _, some := range byFile(items) {
 		of := some[0].file
-		all := slices.DeleteFunc(slices.Clone(of.items), func(it *item) bool { return it.at != waiting || it.number <= after })
+		all := slices.DeleteFunc(slices.Clone(of.items), func(it *item) bool { return it.at != waiting || it.number <= after || s.w.cannot(it) })
 		if len(all) == len(some) || !p.short(of) {
 			f.takeAll(some)
 		} else if !f.takeAll(all) && len(f.items) == 0 {
@@ -112,7 +112,7 @@ func (p *parting) leave(c *chunk, items []*item, to *slot) (whole []*item) {
 			continue
 		}
 		all := slices.DeleteFunc(slices.Clone(of.items), func(it *item) bool { return it.chunk != c.ID })
-		if _, left := c.left[all[0]]; left && all[0] != p.runs(c) && all[0].number > to.after() && 2*len(some) > len(all) {
+		if _, left := c.left[all[0]]; left && all[0] != p.runs(c) && all[0].number > to.after() && 2*len(some) > len(all) && !slices.ContainsFunc(all, to.w.cannot) {
 			whole = append(whole, all...)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 func (p *plan) whole(s slot) []*item {
 	goal, _ := p.goal(s)
 	f := p.q.opts.filler(s, math.Inf(1))
-	order := p.q.backlog.by((*group).total)
+	order := p.q.backlog.by(s.w, (*group).total)
 	if slices.ContainsFunc(order, (*group).unsteady) {
 		f.room, f.told = f.room/2, false // the rest is for their places
 	}
@@ -34,14 +34,14 @@ func (p *plan) whole(s slot) []*item {
 // comesTo reports whether an interpreter under way can take a group on.
 func (p *plan) comesTo(g *group) bool {
 	return !g.unsteady() && slices.ContainsFunc(p.slots, func(s slot) bool {
-		return s.last != nil && s.last.grows && !s.last.recalled && s.last.reach() < g.first()
+		return s.last != nil && s.last.grows && !s.last.recalled && s.last.reach() < g.first() && s.w.can(g.waiting[0])
 	})
 }
 
 // wholeOnward fills what an interpreter under way is to run with whole groups that come after all that it has. Where times are known
 // it gets its share at once, the longest groups first. Else, or where a fresh interpreter could not have what it passes over, it gets the next ones.
 func (p *plan) wholeOnward(s slot) (items []*item) {
-	order := slices.DeleteFunc(p.q.backlog.by((*group).total), func(g *group) bool { return g.first() <= s.last.reach() || g.unsteady() })
+	order := slices.DeleteFunc(p.q.backlog.by(s.w, (*group).total), func(g *group) bool { return g.first() <= s.last.reach() || g.unsteady() })
 	goal, planned := p.rest(), p.sure >= sureLeast && !slices.ContainsFunc(order, (*group).large)
 	if !planned {
 		goal, _ = p.goal(s)

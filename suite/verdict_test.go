@@ -387,24 +387,24 @@ func TestShardsHaveAllBetweenThem(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(1, 9).Draw(t, "parts")
-		var list []suite.Case
-		for i := range rapid.IntRange(0, 200).Draw(t, "cases") {
-			list = append(list, suite.Case{ID: fmt.Sprint("f.py::t", i)})
+		var list []string
+		for i := range rapid.IntRange(0, 200).Draw(t, "files") {
+			list = append(list, fmt.Sprint("f", i))
 		}
 		seen := map[string]int{}
 		for i := 1; i <= n; i++ {
 			s := must.Get(suite.ParseShards(fmt.Sprintf("%d/%d", i, n)))(t)
-			mine := s.Pick(list, "")
+			mine := s.Deal(list)
 			if len(mine) > len(list)/n+1 {
 				t.Fatalf("part %d of %d has %d of %d", i, n, len(mine), len(list))
 			}
-			for _, c := range mine {
-				seen[c.ID]++
+			for _, file := range mine {
+				seen[file]++
 			}
 		}
-		for _, c := range list {
-			if seen[c.ID] != 1 {
-				t.Fatalf("%s is in %d parts", c.ID, seen[c.ID])
+		for _, file := range list {
+			if seen[file] != 1 {
+				t.Fatalf("%s is in %d parts", file, seen[file])
 			}
 		}
 	})
@@ -494,8 +494,10 @@ func TestWhatBelongsTogetherIsInOneChunkAndOneShard(t *testing.T) {
 	seen := map[string]int{}
 	for part := 1; part <= 3; part++ {
 		of := map[string]bool{}
-		for _, c := range (suite.Shards{Part: part, Parts: 3}).Pick(list, suite.Class) {
-			of[class(c)] = true
+		for _, c := range list {
+			if (suite.Shards{Part: part, Parts: 3}).Has(c, suite.Class) {
+				of[class(c)] = true
+			}
 		}
 		for name := range of {
 			seen[name]++

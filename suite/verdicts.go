@@ -20,6 +20,7 @@ const failFast = "a test failed, and --fail-fast was given"
 // item is a case as the queue keeps it.
 type item struct {
 	Result
+	where
 	number  int // in the order of collection
 	at      place
 	chunk   ChunkID
@@ -35,7 +36,7 @@ type item struct {
 	gauge   bool               // the estimate is good enough to tell a worker's speed by
 	urged   bool               // it was to come next in its chunk
 	strange bool               // nobody had collected it when its record came
-	only    bool               // its home alone has it
+	late    bool               // the first list did not have it
 	first   labmesh.TaskID     // of a file that is run as one: the task that first ran it to its end
 	// mates are the files that were run at once with it, if a test failed that the report gives to none of them. They are tried
 	// again together, as each alone would not tell whether it was that test's.
@@ -96,7 +97,6 @@ type verdicts struct {
 // add makes a case known.
 func (v *verdicts) add(c Case) *item {
 	it := &item{Result: Result{Case: c}, number: len(v.items)}
-	it.file = &file{[]*item{it}}
 	if c.Skipped != "" {
 		it.at, it.Verdict = settled, labmesh.TestSkipped
 		it.Runs = []Run{{TestCase: labmesh.TestCase{File: c.File, Name: c.Name, Params: c.Params, Verdict: it.Verdict, Message: c.Skipped}}}
@@ -104,6 +104,18 @@ func (v *verdicts) add(c Case) *item {
 	v.items, v.byWork[c.work()] = append(v.items, it), it
 	v.counts.add(&it.Result, 1)
 	return it
+}
+
+// arrange makes items the suite, in their order.
+func (v *verdicts) arrange(items []*item) {
+	v.items = items
+	for i, it := range items {
+		it.number, it.bond, it.file = i, 0, &file{[]*item{it}}
+	}
+	if v.opts.Divisible {
+		bind(items, v.opts.Setups)
+		joinFiles(items)
+	}
 }
 
 // remove forgets cases.
@@ -257,6 +269,9 @@ func (v *verdicts) brokeOff(it *item, c *chunk, src Source, end End, first bool,
 		if !slices.Contains(it.struck, c.Worker) {
 			it.struck = append(it.struck, c.Worker)
 		}
+	}
+	if first && end.Started && end.Cause == labmesh.CauseWorkerLost {
+		it.lost |= c.worker.self
 	}
 	if infra {
 		it.losses++

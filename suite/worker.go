@@ -20,11 +20,23 @@ const (
 type worker struct {
 	id    labmesh.WorkerID
 	slots int
+	taken int
+	machine
 	estimate.Machine
 	start    estimate.Start // what a chunk takes besides its cases
 	idleEnds int
 	aside    time.Time // it gets nothing until then
+	freed    time.Time // when the last chunk that ran there ended
+	stuck    time.Time // until then it is thought to have no free slot: a chunk has not begun there
 	deaf     bool      // a large chunk did not take its cases there, as on an old node
+}
+
+// room is how many slots a worker has for the suite, where so many of its chunks run.
+func (w *worker) room(begun int, now time.Time) int {
+	if w.stuck.After(now) {
+		return begun
+	}
+	return max(w.slots-w.taken, begun)
 }
 
 // began learns from the first record of a chunk that a start takes longer than was thought, as for fixtures that all tests share. Else
@@ -40,6 +52,9 @@ func (w *worker) ended(c *chunk, end End, now time.Time) {
 	// The start of a chunk cannot be told from the start of its first file, where files have one.
 	if c.starts == nil && !c.started.IsZero() && len(c.left) == 0 && c.seen > 0 && (end.OK || end.Cause == labmesh.CauseExit) {
 		w.start.Took(min(max(now.Sub(c.started).Seconds()-c.ran, overheadLeast), overheadMost))
+	}
+	if end.Started {
+		w.freed, w.stuck = now, time.Time{}
 	}
 	w.deaf = w.deaf || c.Large && c.seen == 0 && end.Cause != labmesh.CauseCancelled
 	switch {

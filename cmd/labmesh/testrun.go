@@ -112,7 +112,10 @@ func (r *testRun) conclude(ctx context.Context, rep *suiterun.Report, err error)
 	}
 	verdict := suiteVerdict(rep, p, err)
 	defer r.summarize(ctx, rep, cmp.Or(verdict, lacking, uncovered, missing)) // nor an older summary
-	if rep.Counts.Total > 0 || len(rep.Errors) > 0 {
+	if rep.Spared {
+		a.note("labmesh: all tests of the suite are in its other parts")
+	}
+	if rep.Counts.Total > 0 || len(rep.Errors) > 0 || rep.Spared {
 		var warnings []string
 		if slices.Contains(f.shown, shownWarnings) && !rep.Interrupted {
 			var werr error
@@ -163,7 +166,7 @@ func suiteVerdict(rep *suiterun.Report, p testPlan, err error) error {
 		return exitError{exitInterrupted, fmt.Sprintf("interrupted: %d of %d tests had ended, the rest were cancelled", rep.Counts.Done(), rep.Counts.Total)}
 	case err != nil:
 		return err
-	case rep.Counts.Total == 0 && len(rep.Errors) == 0:
+	case rep.Counts.Total == 0 && len(rep.Errors) == 0 && !rep.Spared:
 		return usagef("no tests were found in %s (%s): check the paths and the selection", p.Name, p.Framework)
 	case !rep.OK():
 		return exitError{exitFailed, ""}

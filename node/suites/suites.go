@@ -86,7 +86,7 @@ func (r *Runner) Run(ctx context.Context, a worker.Attempt) labmesh.Outcome {
 
 // outcome is how the task of a suite ends.
 func outcome(ctx context.Context, rep *run.Report, err error) labmesh.Outcome {
-	o := labmesh.Outcome{OK: err == nil && rep.OK() && rep.Counts.Total > 0, Cause: labmesh.CauseTests, Seconds: rep.Took.Seconds()}
+	o := labmesh.Outcome{OK: err == nil && rep.OK() && (rep.Counts.Total > 0 || rep.Spared), Cause: labmesh.CauseTests, Seconds: rep.Took.Seconds()}
 	result := Result{Suite: rep.ID, Counts: rep.Counts, Errors: len(rep.Errors), Stopped: rep.Stopped}
 	size := 0
 	for _, e := range rep.Errors {

@@ -61,45 +61,63 @@ func (p *past) of(c *suite.Case) (failed, known bool) {
 	}
 }
 
-// choose leaves out cases and puts others first, as was asked.
-func (r *runner) choose(cases []suite.Case) []suite.Case {
-	c := &r.cfg.Choice
-	if !c.any() || len(cases) == 0 {
-		return cases
+// choose leaves out cases of the first list and puts others first, as was asked. Wanted tells of the cases of other lists.
+func (r *runner) choose() (chosen []suite.Case, wanted func(suite.Case) bool) {
+	c := r.cfg.Choice
+	inPart := func(one suite.Case) bool { return one.Whole || r.cfg.Shards.Has(one, r.cfg.Together) }
+	cases := slices.DeleteFunc(slices.Clone(r.others.lists[0].Cases), func(one suite.Case) bool { return !inPart(one) })
+	if !c.any() {
+		return cases, inPart
 	}
 	p := past{}
 	if c.asks() {
 		var err error
 		if p, err = r.past(); err != nil {
 			r.cfg.Note("labmesh: how the tests ended before could not be read, so all run in their order: %v", err)
-			return cases
+			return cases, inPart
 		}
 	}
-	chosen, failed := c.pick(cases, &p)
+	failed, all := p.count(r.others.lists, inPart)
 	switch {
-	case !c.LastFailed && !c.FailedFirst:
+	case !c.LastFailed && !c.FailedFirst, all == 0:
 	case p.runs == "":
 		r.cfg.Note("labmesh: no earlier run of these tests is known: all run")
 	case failed > 0:
-		r.cfg.Note("labmesh: %d of %d tests failed last, by %s", failed, len(cases), p.runs)
+		r.cfg.Note("labmesh: %d of %d tests failed last, by %s", failed, all, p.runs)
 	case c.LastFailed && c.OrNone:
 		r.cfg.Note("labmesh: none of these tests failed last, by %s", p.runs)
 	default:
 		r.cfg.Note("labmesh: none of these tests failed last, by %s: all run", p.runs)
 	}
-	return chosen
+	c.OrNone = c.OrNone || failed > 0 // on another worker, perhaps
+	return c.pick(cases, &p), func(one suite.Case) bool {
+		bad, _ := p.of(&one)
+		return inPart(one) && (bad || !c.LastFailed || !c.OrNone)
+	}
 }
 
-// pick returns the cases to run, in their order, and how many of all failed last.
-func (c *Choice) pick(cases []suite.Case, p *past) (chosen []suite.Case, failed int) {
-	bad := func(one suite.Case) bool { was, _ := p.of(&one); return was }
-	for _, one := range cases {
-		if bad(one) {
-			failed++
+// count says how many cases of a part some lists have between them, and how many of these failed last.
+func (p *past) count(lists []suite.List, inPart func(suite.Case) bool) (failed, all int) {
+	seen := map[string]bool{}
+	for _, l := range lists {
+		for _, one := range l.Cases {
+			if seen[one.ID] || !inPart(one) {
+				continue
+			}
+			seen[one.ID] = true
+			if bad, _ := p.of(&one); bad {
+				failed++
+			}
 		}
 	}
+	return failed, len(seen)
+}
+
+// pick returns the cases to run, in their order.
+func (c *Choice) pick(cases []suite.Case, p *past) (chosen []suite.Case) {
+	bad := func(one suite.Case) bool { was, _ := p.of(&one); return was }
 	chosen = slices.Clone(cases)
-	if c.LastFailed && (failed > 0 || c.OrNone) {
+	if c.LastFailed && (c.OrNone || slices.ContainsFunc(cases, bad)) {
 		chosen = slices.DeleteFunc(chosen, func(one suite.Case) bool { return !bad(one) })
 	}
 	changed, recent := ranksOf(c.Changed), ranksOf(c.Recent)
@@ -122,7 +140,7 @@ func (c *Choice) pick(cases []suite.Case, p *past) (chosen []suite.Case, failed 
 		groupB, ageB := rank(&b)
 		return cmp.Or(cmp.Compare(groupA, groupB), cmp.Compare(ageA, ageB))
 	})
-	return chosen, failed
+	return chosen
 }
 
 // ranksOf are the ranks of files in a list, all below 0.
@@ -143,6 +161,7 @@ GROUP BY r.suite ORDER BY ago`
 	pastCases = `SELECT r.file, r.name, coalesce(r.parameters, ''), r.verdict, epoch(r.time)
 FROM test_results AS r JOIN distributed_tasks AS t USING (task_id)
 WHERE r.framework = %s AND r.suite <> %s AND r.time > now()::TIMESTAMP - INTERVAL %d DAY AND coalesce(t.labels->>'repository', '') = %s%s
+  AND NOT (r.try > 1 AND r.verdict IN ('skipped', 'xfailed')) -- the failure before it stands
 QUALIFY row_number() OVER (PARTITION BY r.file, r.name, r.parameters ORDER BY r.log_index DESC, r.place DESC) = 1`
 	pastErrors = `SELECT file, epoch(max(end_time)) FROM (
   SELECT unnest(t.result->>'$.not_collected_files[*]') AS file, t.end_time FROM distributed_tasks AS t

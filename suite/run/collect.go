@@ -3,6 +3,7 @@ package run
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -40,6 +41,10 @@ type collected struct {
 
 	Skipped string `json:"skipped"`
 	Leaves  bool   `json:"leaves"`
+	Marked  bool   `json:"marked"`
+
+	Has      []string `json:"has"`
+	Imported []string `json:"imported"`
 }
 
 // collector finds out which cases there are: from workers that have begun with a share of the suite, or from one that only collects.
@@ -49,52 +54,38 @@ type collector struct {
 	others *others
 
 	opened   []*opening
-	asked    *opening                      // which cases there are
-	tells    chan *told                    // it
-	missed   []api.Event                   // that came of openings while the cases were collected
-	ids      map[labmesh.WorkerID][]string // of all cases, as each worker has collected them
-	home     labmesh.WorkerID              // the first that has
-	collects labmesh.TaskID                // by which task that did nothing else, if any
-	late     chan *told                    // all that the collection found, when it has also built packages without tests; nil where nobody waits for that
-	errors   []suite.CollectError
-	overhead float64 // seconds that a chunk is thought to take besides its cases
-	waiting  string  // why nothing is collected yet
+	asked    *opening         // which cases there are
+	tells    chan *told       // it
+	missed   []api.Event      // that came of openings while the cases were collected
+	home     labmesh.WorkerID // that has collected them
+	collects labmesh.TaskID   // by which task that did nothing else, if any
+	late     chan *told       // all that the collection found, when it has also built packages without tests; nil where nobody waits for that
+	overhead float64          // seconds that a chunk is thought to take besides its cases
+	waiting  string           // why nothing is collected yet
 }
 
-// cases are the cases of the suite.
-func (c *collector) cases(ctx context.Context) (cases []suite.Case, err error) {
-	if c.link.cfg.Framework == Command {
-		for _, f := range c.link.cfg.Files {
-			cases = append(cases, suite.Case{ID: f, File: f, Whole: true})
-		}
-	} else if cases, err = c.collect(ctx); err != nil || ctx.Err() != nil {
-		return nil, err
-	}
-	for i := range cases {
-		cases[i].Home = c.home
-		c.ids[c.home] = append(c.ids[c.home], cases[i].ID)
-	}
-	cases = c.link.cfg.Shards.Pick(cases, c.link.cfg.Together)
-	for i := range cases {
-		cases[i].Quarantined = c.link.cfg.Quarantine.Holds(cases[i].ID, c.link.began)
-	}
-	return cases, nil
-}
-
-// collect learns from workers which cases there are: from one that has begun with its share of them, or
+// collect learns from a worker which cases there are: from one that has begun with its share of them, or
 // from one that does nothing else.
-func (c *collector) collect(ctx context.Context) (cases []suite.Case, err error) {
+func (c *collector) collect(ctx context.Context) (list suite.List, err error) {
+	if cfg := c.link.cfg; cfg.Framework == Command {
+		for _, f := range cfg.Shards.Deal(cfg.Files) {
+			list.Cases = append(list.Cases, suite.Case{ID: f, File: f, Whole: true})
+		}
+		return list, nil
+	}
 	c.open()
 	for try := 1; ; try++ {
 		id := c.link.cfg.taskID(fmt.Sprintf("collect-%d", try))
-		told, err := c.collectBy(ctx, id)
-		if err != nil || ctx.Err() != nil || told != nil {
-			return told.list(), err
+		switch told, err := c.collectBy(ctx, id); {
+		case err != nil || ctx.Err() != nil:
+			return list, err
+		case told != nil:
+			return told.List, nil
 		}
-		cases, c.errors, err = c.link.list(id)
-		c.collects = id
+		list, err = c.link.list(id)
+		c.collects, list.By = id, c.home
 		if err == nil || try == collectTries || c.link.work.Err() != nil {
-			return cases, err
+			return list, err
 		}
 	}
 }
@@ -138,18 +129,19 @@ func (c *collector) collectBy(ctx context.Context, id labmesh.TaskID) (*told, er
 				continue
 			}
 			if t.by == nil {
-				c.collects, c.home, c.errors = id, t.home, t.broken
+				c.collects = id
 				c.awaitRest()
 				return t, nil
 			}
 			if submitted {
 				c.link.cancel(id, "the tests are known")
 			}
-			c.errors, c.overhead, c.home = t.broken, overhead(time.Since(t.by.begun)), t.by.worker
+			c.overhead, t.By = overhead(time.Since(t.by.begun)), t.by.worker
 			return t, nil
 		case ev := <-c.link.events:
 			if ev.Task != nil && ev.Task.ID == id && ev.Type == labmesh.TaskStarted {
 				c.askEarly(ev.Task.Task)
+				c.others.ask(labmesh.WorkerID(ev.Task.Worker), c.openings())
 				continue
 			}
 			if ev.Type != labmesh.TaskEnded || ev.Task == nil || ev.Task.ID != id {
@@ -231,7 +223,7 @@ func (c *collector) collectEnded(t api.TaskDetail) error {
 	return fmt.Errorf("the tests could not be collected (%s on %s): %s", t.ID, t.Worker, t.Error)
 }
 
-func readCollected(body io.Reader) (cases []suite.Case, broken []suite.CollectError, err error) {
+func readCollected(body io.Reader) (list suite.List, err error) {
 	limited := &io.LimitedReader{R: body, N: collectedBytesMax + 1}
 	lines := bufio.NewScanner(limited)
 	lines.Buffer(make([]byte, 64<<10), collectedLineMax)
@@ -242,31 +234,25 @@ func readCollected(body io.Reader) (cases []suite.Case, broken []suite.CollectEr
 		}
 		var c collected
 		if err := json.Unmarshal(line, &c); err != nil {
-			return nil, nil, fmt.Errorf("line %d: %w", len(cases)+len(broken)+1, err)
+			return suite.List{}, fmt.Errorf("line %d: %w", len(list.Cases)+len(list.Errors)+1, err)
 		}
+		list.Has, list.Files = append(list.Has, c.Has...), append(list.Files, c.Imported...)
 		switch {
 		case c.Error != "":
-			broken = append(broken, suite.CollectError{File: firstOf(c.File, c.ID), Message: c.Error})
+			list.Errors = append(list.Errors, suite.CollectError{File: cmp.Or(c.File, c.ID), Message: c.Error})
 		case c.ID == "":
-			return nil, nil, fmt.Errorf("line %d: a test without an id", len(cases)+len(broken)+1)
-		case len(cases) == casesMax:
-			return nil, nil, fmt.Errorf("there are more than %d tests: give fewer paths", casesMax)
+			return suite.List{}, fmt.Errorf("line %d: a test without an id", len(list.Cases)+len(list.Errors)+1)
+		case len(list.Cases) == casesMax:
+			return suite.List{}, fmt.Errorf("there are more than %d tests: give fewer paths", casesMax)
 		default:
-			cases = append(cases, suite.Case{ID: c.ID, File: c.File, Name: c.Name, Params: c.Params, Skipped: c.Skipped, Leaves: c.Leaves})
+			list.Cases = append(list.Cases, suite.Case{ID: c.ID, File: c.File, Name: c.Name, Params: c.Params, Skipped: c.Skipped, Marked: c.Marked, Leaves: c.Leaves})
 		}
 	}
 	switch {
 	case lines.Err() != nil:
-		return nil, nil, lines.Err()
+		return suite.List{}, lines.Err()
 	case limited.N <= 0:
-		return nil, nil, errors.New("it is too long: give fewer paths")
+		return suite.List{}, errors.New("it is too long: give fewer paths")
 	}
-	return cases, broken, nil
-}
-
-func firstOf(a, b string) string {
-	if a != "" {
-		return a
-	}
-	return b
+	return list, nil
 }

@@ -138,6 +138,7 @@ type Report struct {
 	Collection  labmesh.TaskID       // the task that did nothing but collect, "" where a chunk told the cases
 	Stopped     string               // why it ended before its end, "" when it did not
 	Interrupted bool
+	Spared      bool // the suite has tests, and none is in the part that was asked for
 	Chunks      int
 	Workers     map[labmesh.WorkerID]Share
 	History     int   // cases whose time was known before

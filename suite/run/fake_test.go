@@ -19,11 +19,13 @@ import (
 
 // fakeMesh runs the tasks of suites: a case takes its time and has its verdict.
 type fakeMesh struct {
-	collected string                      // what a worker collects
-	also      map[labmesh.WorkerID]string // and what besides
-	verdict   func(id string, try int) (labmesh.TestVerdict, time.Duration)
-	pending   time.Duration // how long the collection waits for a worker
-	early     string        // what it tells then, for as long again before its end
+	collected  string                      // what a worker collects
+	also       map[labmesh.WorkerID]string // and what besides
+	machines   map[labmesh.WorkerID]fakeMachine
+	verdict    func(id string, try int) (labmesh.TestVerdict, time.Duration)
+	failedLast [][]any       // rows of the ledger
+	pending    time.Duration // how long the collection waits for a worker
+	early      string        // what it tells then, for as long again before its end
 
 	mu      sync.Mutex
 	wg      sync.WaitGroup
@@ -46,6 +48,14 @@ type fakeMesh struct {
 	chance   bool                      // each interpreter has other names for all cases
 	lacks    bool                      // no worker has pytest yet
 	full     map[labmesh.WorkerID]bool // without a free slot
+}
+
+// fakeMachine is how a worker is unlike others.
+type fakeMachine struct {
+	hardware []string
+	used     int               // slots, by other tasks
+	imports  time.Duration     // that it takes longer to collect
+	skips    map[string]string // reasons, by the ids of tests
 }
 
 type fakeTask struct {
@@ -152,7 +162,7 @@ func (m *fakeMesh) run(t *fakeTask, s labmesh.Spec) {
 		m.mu.Lock()
 		t.Worker = api.Text(cmp.Or(s.Requirements.WorkerID, m.workers[0]))
 		m.mu.Unlock()
-		wait := m.pending
+		wait := m.pending + m.machines[cmp.Or(s.Requirements.WorkerID, m.workers[0])].imports
 		if m.full[s.Requirements.WorkerID] {
 			wait = time.Hour
 		} else {
@@ -177,11 +187,11 @@ func (m *fakeMesh) run(t *fakeTask, s labmesh.Spec) {
 	}
 	if t.share = c.Share != nil; t.share {
 		for line := range strings.Lines(m.collected + m.also[s.Requirements.WorkerID]) {
-			var one struct{ ID string }
+			var one struct{ ID, Error string }
 			if err := json.Unmarshal([]byte(line), &one); err != nil {
 				panic(err)
 			}
-			if c.Share.Holds(one.ID) {
+			if one.Error == "" && c.Share.Holds(one.ID) {
 				c.Cases = append(c.Cases, one.ID)
 			}
 		}
@@ -199,7 +209,7 @@ func (m *fakeMesh) run(t *fakeTask, s labmesh.Spec) {
 	t.Status, t.Worker, t.Attempts, t.Started = labmesh.Running, api.Text(w), 1, api.Time{Time: time.Now()}
 	m.tell(api.Event{Type: labmesh.TaskStarted, Task: &api.EventTask{Task: t.Task}})
 	m.mu.Unlock()
-	time.Sleep(300 * time.Millisecond)
+	time.Sleep(300*time.Millisecond + m.machines[w].imports)
 	m.mu.Lock()
 	t.cases, t.waits = c.Cases, t.share && c.Share.Parts > 1
 	m.mu.Unlock()
@@ -230,6 +240,10 @@ func (m *fakeMesh) run(t *fakeTask, s labmesh.Spec) {
 			continue
 		}
 		v, took := m.verdict(id, c.Try)
+		reason := m.machines[w].skips[id]
+		if reason != "" {
+			v, took = labmesh.TestSkipped, 0
+		}
 		select {
 		case <-time.After(took):
 		case <-t.cancel:
@@ -243,9 +257,11 @@ func (m *fakeMesh) run(t *fakeTask, s labmesh.Spec) {
 			m.end(t, labmesh.Failed, labmesh.CauseWorkerLost, "the worker was lost")
 			return
 		}
-		m.runs[id]++
+		if reason == "" {
+			m.runs[id]++
+		}
 		file, name, _ := strings.Cut(id, "::")
-		tc := labmesh.TestCase{File: file, Name: name, Verdict: v, Seconds: took.Seconds(), Try: c.Try, Message: "said " + string(v)}
+		tc := labmesh.TestCase{File: file, Name: name, Verdict: v, Seconds: took.Seconds(), Try: c.Try, Message: cmp.Or(reason, "said "+string(v))}
 		bad = bad || v.Bad()
 		from := len(m.records[t.ID])
 		m.records[t.ID] = append(m.records[t.ID], tc)
@@ -371,7 +387,7 @@ func (m *fakeMesh) Workers(context.Context) (list []api.WorkerSummary, err error
 		if m.dead[id] {
 			status = "offline"
 		}
-		list = append(list, api.WorkerSummary{ID: id, Hostname: "host-" + string(id), Status: status, Slots: max(m.cores, 1)})
+		list = append(list, api.WorkerSummary{ID: id, Hostname: "host-" + string(id), Status: status, Slots: max(m.cores, 1), SlotsUsed: m.machines[id].used})
 	}
 	return list, nil
 }
@@ -385,15 +401,21 @@ func (m *fakeMesh) Worker(_ context.Context, id labmesh.WorkerID) (api.Worker, e
 	}
 	return api.Worker{
 		WorkerSummary: api.WorkerSummary{ID: id, Hostname: "host-" + string(id), Slots: max(m.cores, 1), Status: "active"}, Kinds: labmesh.Kinds(),
-		Full: labmesh.Capabilities{CPU: labmesh.CPU{Cores: m.cores}, Tools: tools, Sandboxes: []labmesh.Sandbox{labmesh.SandboxNoNetwork}},
+		Full: labmesh.Capabilities{CPU: labmesh.CPU{Cores: m.cores}, Hardware: m.machines[id].hardware, Tools: tools, Sandboxes: []labmesh.Sandbox{labmesh.SandboxNoNetwork}},
 	}, nil
 }
 
-// Query knows one query: that for what a task recorded.
+// Query knows what a task recorded, and what failed last.
 func (m *fakeMesh) Query(_ context.Context, q api.QueryRequest) (api.QueryReply, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	reply := api.QueryReply{Index: m.index, Columns: []string{"place", "attempt", "worker_id", "framework", "file", "name", "parameters", "verdict", "seconds", "try", "message", "log_ref", "quarantined"}}
+	if m.failedLast != nil && strings.Contains(q.SQL, "r.suite <>") {
+		if reply.Rows = m.failedLast; strings.Contains(q.SQL, "AS ago") {
+			reply.Rows = [][]any{{"", "", "before", 1.0}}
+		}
+		return reply, nil
+	}
 	_, rest, ok := strings.Cut(q.SQL, "task_id = '")
 	if !ok {
 		return reply, nil

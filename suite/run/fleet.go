@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -20,7 +21,7 @@ type fleet struct {
 	lost   int                      // how often such word may have been missed
 	speeds map[labmesh.WorkerID]float64
 	usable []suite.Worker
-	busy   map[labmesh.WorkerID]int // 1 where no slot is free
+	busy   map[labmesh.WorkerID]int // 1 where other tasks have all slots
 	why    string                   // why there is none
 	asked  time.Time
 	asking bool
@@ -29,11 +30,12 @@ type fleet struct {
 
 // fit is whether a worker can run the suite.
 type fit struct {
-	ok    bool
-	host  string
-	kind  string // of machine: what it has that tests may be for
-	why   string
-	cores int
+	ok      bool
+	host    string
+	devices []string
+	traits  []string // these, and its platform
+	why     string
+	cores   int
 	// gauged is how fast the machine was when it was measured; 0 when it was not.
 	gauged float64
 	word   int // what had been heard of it when it was asked about, see [fleet.word]
@@ -117,7 +119,8 @@ func (f *fleet) take(c census) {
 		w := labmesh.Worker{ID: id, Slots: full.Slots, Kinds: full.Kinds, Capabilities: full.Full, Tags: full.Tags}
 		why := req.Misfits(labmesh.Test, &w)
 		known := fit{ok: len(why) == 0, host: full.Hostname, cores: full.Full.CPU.Cores, why: strings.Join(why, "; "), word: c.word(id)}
-		known.kind = full.Full.Platform + " " + strings.Join(full.Full.Hardware, ",")
+		known.devices = devices(&full.Full)
+		known.traits = append([]string{full.Full.Platform}, known.devices...)
 		if c := full.Full.Calibration; c != nil {
 			known.gauged = c.Speed
 		}
@@ -131,11 +134,12 @@ func (f *fleet) take(c census) {
 		case !takes(w):
 			reasons = append(reasons, fmt.Sprintf("%s is %s", w.Hostname, w.Status))
 		case known && fit.ok:
-			if w.Status == "busy" {
+			each := max(req.Slots(w.Slots), 1)
+			slots, free := w.Slots/each, max(w.Slots-f.taken(&w), 0)/each
+			if free == 0 {
 				f.busy[w.ID] = 1
 			}
-			slots := w.Slots / max(req.Slots(w.Slots), 1)
-			f.usable = append(f.usable, suite.Worker{ID: w.ID, Slots: slots, Speed: f.speeds[w.ID], Gauged: fit.gauged})
+			f.usable = append(f.usable, suite.Worker{ID: w.ID, Slots: slots, Taken: slots - free, Speed: f.speeds[w.ID], Gauged: fit.gauged, Traits: fit.traits})
 		case known:
 			reasons = append(reasons, w.Hostname+": "+fit.why)
 		}
@@ -150,10 +154,47 @@ func (f *fleet) take(c census) {
 	}
 }
 
-// waits says why nothing runs.
-func (f *fleet) waits() string {
+// taken is how many slots of a worker have tasks that are not of the suite.
+func (f *fleet) taken(w *api.WorkerSummary) int {
+	slots := w.SlotsUsed
+	for _, t := range w.Running {
+		if strings.HasPrefix(string(t.ID), api.SuiteTaskPrefix+f.link.cfg.ID) {
+			slots -= t.Slots
+		}
+	}
+	return max(slots, 0)
+}
+
+// devices are those of a machine, by their classes and one by one. A test may need a second GPU, or a newer one.
+func devices(c *labmesh.Capabilities) []string {
+	all := slices.Clone(c.Hardware)
+	for _, d := range c.Devices {
+		if d.Class != labmesh.ClassCPU && d.Answers() {
+			all = append(all, fmt.Sprintf("%s %d %s", d.Class, d.Index, d.Name))
+		}
+	}
+	return all
+}
+
+// kind is the same for workers with the same traits.
+func (f *fleet) kind(id labmesh.WorkerID) string { return strings.Join(f.fits[id].traits, ",") }
+
+// host is what people call a worker.
+func (f *fleet) host(id labmesh.WorkerID) string { return cmp.Or(f.fits[id].host, string(id)) }
+
+// waits says why none of some chunks runs.
+func (f *fleet) waits(chunks map[labmesh.TaskID]*task) string {
 	if f.why != "" {
 		return f.why
+	}
+	var hosts []string
+	for _, t := range chunks {
+		if f.busy[t.chunk.Worker] > 0 {
+			hosts = append(hosts, f.host(t.chunk.Worker))
+		}
+	}
+	if slices.Sort(hosts); len(hosts) > 0 {
+		return "for other tasks to end on " + strings.Join(slices.Compact(hosts), ", ")
 	}
 	return "for a worker to begin"
 }

@@ -138,6 +138,9 @@ func (r *runner) recall(cases []suite.Case, h history) (start float64) {
 		r.cfg.Note("labmesh: no history of the tests could be had: %v", h.err)
 	}
 	r.fleet.speeds = h.speeds
+	for i := range r.fleet.usable {
+		r.fleet.usable[i].Speed = h.speeds[r.fleet.usable[i].ID]
+	}
 	starts := estimate.NewTimes(packageStart)
 	for i, c := range cases {
 		if s, ok := h.seconds[estimate.Work{Group: c.File, Name: c.Name, Variant: c.Params}]; ok {

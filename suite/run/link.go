@@ -150,7 +150,7 @@ func (l *link) absent(id labmesh.TaskID) (cases []string, more bool) {
 }
 
 // listOf reads what an opening has found, once it has.
-func (l *link) listOf(id labmesh.TaskID) ([]suite.Case, []suite.CollectError, error) {
+func (l *link) listOf(id labmesh.TaskID) (suite.List, error) {
 	for began := time.Now(); ; {
 		body, err := l.cfg.Mesh.Collected(l.work, id)
 		switch {
@@ -158,26 +158,26 @@ func (l *link) listOf(id labmesh.TaskID) ([]suite.Case, []suite.CollectError, er
 			defer body.Close()
 			return readCollected(body)
 		case labmesh.ReasonOf(err) != labmesh.Unavailable || !sleep(l.work, min(max(time.Since(began)/listPart, listLeast), tickEvery)): // else it still collects
-			return nil, nil, err
+			return suite.List{}, err
 		}
 	}
 }
 
 // list reads what was collected.
-func (l *link) list(id labmesh.TaskID) (cases []suite.Case, broken []suite.CollectError, err error) {
+func (l *link) list(id labmesh.TaskID) (list suite.List, err error) {
 	var body io.ReadCloser
 	err = l.again(func() (err error) {
 		body, err = l.cfg.Mesh.Artifact(l.work, id, collectedPath)
 		return err
 	})
 	if err != nil {
-		return nil, nil, fmt.Errorf("read the list of tests of %s: %w", id, err)
+		return suite.List{}, fmt.Errorf("read the list of tests of %s: %w", id, err)
 	}
 	defer body.Close()
-	if cases, broken, err = readCollected(body); err != nil {
-		return nil, nil, fmt.Errorf("read the list of tests of %s: %w", id, err)
+	if list, err = readCollected(body); err != nil {
+		return suite.List{}, fmt.Errorf("read the list of tests of %s: %w", id, err)
 	}
-	return cases, broken, nil
+	return list, nil
 }
 
 // submitCollection submits a task that does nothing but collect, for one worker or for any.
@@ -187,6 +187,7 @@ func (l *link) submitCollection(id labmesh.TaskID, by labmesh.WorkerID) error {
 	s.TaskID, s.Artifacts = id, nil // no test runs in it
 	if by != "" {
 		s.MaxAttempts, s.Requirements.WorkerID = 1, by
+		s.Env = l.cfg.afterOthers(s.Env)
 	}
 	if err := l.again(func() error { _, err := l.cfg.Mesh.Submit(l.work, s); return err }); err != nil {
 		return fmt.Errorf("submit %s: %w", id, err)
@@ -194,8 +195,22 @@ func (l *link) submitCollection(id labmesh.TaskID, by labmesh.WorkerID) error {
 	return nil
 }
 
+// awaitStart waits for a task to begin, and reports whether it runs.
+func (l *link) awaitStart(id labmesh.TaskID) bool {
+	l.awaitSubmits(id)
+	for {
+		t, err := l.cfg.Mesh.Task(l.work, id)
+		if err != nil || t.Status.Final() {
+			return false
+		}
+		if !t.Started.IsZero() || !sleep(l.work, tickEvery) {
+			return !t.Started.IsZero()
+		}
+	}
+}
+
 // awaitList waits for the end of a collection and reads what it found. It calls began when that has begun.
-func (l *link) awaitList(id labmesh.TaskID, began func()) ([]suite.Case, []suite.CollectError, error) {
+func (l *link) awaitList(id labmesh.TaskID, began func()) (suite.List, error) {
 	for {
 		t, err := l.cfg.Mesh.Task(l.work, id)
 		if err == nil && !t.Started.IsZero() && began != nil {
@@ -206,9 +221,9 @@ func (l *link) awaitList(id labmesh.TaskID, began func()) ([]suite.Case, []suite
 		case err == nil && t.Status == labmesh.Completed:
 			return l.list(id)
 		case err == nil && t.Status.Final():
-			return nil, nil, fmt.Errorf("%s: %s", t.Status, t.Error)
+			return suite.List{}, fmt.Errorf("%s: %s", t.Status, t.Error)
 		case !sleep(l.work, tickEvery):
-			return nil, nil, l.work.Err()
+			return suite.List{}, l.work.Err()
 		}
 	}
 }

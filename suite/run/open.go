@@ -23,18 +23,9 @@ type opening struct {
 
 // told is what an opening has found in the suite on the way to its share.
 type told struct {
-	by     *opening         // nil for a task that only collects
-	home   labmesh.WorkerID // where that runs
-	cases  []suite.Case
-	broken []suite.CollectError
-	err    error // why it tells nothing
-}
-
-func (t *told) list() []suite.Case {
-	if t == nil {
-		return nil
-	}
-	return t.cases
+	suite.List
+	by  *opening // nil for a task that only collects
+	err error    // why it tells nothing
 }
 
 // open has the slots begin with a share of the suite each: else they would be idle while one collects it, and would all load
@@ -50,14 +41,16 @@ func (c *collector) open() {
 	if cfg.Shards.Parallel > 1 || alone && part {
 		return // an interpreter that waits for its tests would count as a piece
 	}
-	var slots []labmesh.WorkerID
+	var slots, taken []labmesh.WorkerID
 	fastest := slices.SortedFunc(slices.Values(c.fleet.usable), func(a, b suite.Worker) int {
 		return cmp.Or(cmp.Compare(c.fleet.busy[a.ID], c.fleet.busy[b.ID]), cmp.Compare(b.Gauged, a.Gauged))
 	})
 	for _, w := range fastest {
-		for range w.Slots {
-			slots = append(slots, w.ID)
-		}
+		one := []labmesh.WorkerID{w.ID}
+		slots, taken = append(slots, slices.Repeat(one, w.Slots-w.Taken)...), append(taken, slices.Repeat(one, w.Taken)...)
+	}
+	if len(slots) == 0 {
+		slots = taken
 	}
 	if alone {
 		slots = slots[:min(len(slots), 1)]
@@ -155,7 +148,7 @@ func (c *collector) ask() {
 	c.asked = o
 	c.link.jobs.Go(func() {
 		t := &told{by: o}
-		t.cases, t.broken, t.err = c.link.listOf(o.id)
+		t.List, t.err = c.link.listOf(o.id)
 		select {
 		case c.tells <- t:
 		case <-c.link.work.Done():

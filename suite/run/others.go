@@ -3,6 +3,7 @@ package run
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -11,12 +12,14 @@ import (
 	"github.com/labmesh/labmesh/suite"
 )
 
-// How other workers than the first are asked which tests they have.
+// How other workers than the first are asked which tests they have, and how long they are waited for when all else is done.
 const (
-	askedMost    = 7 // workers; of more machines those unlike the others
-	othersLate   = 2 * time.Second
+	askedAlike   = 7 // workers; of more machines only one of each kind
+	askedMost    = 31
 	othersBegin  = 300 * time.Millisecond // for one that has a slot
-	othersLateBy = 2.0                    // times what the first collection took, after all else is done
+	othersLate   = 2 * time.Second
+	othersLateBy = 2.0             // times what the first collection took
+	othersWanted = 2 * time.Minute // for one that may well have more: it imports what the first one lacks
 )
 
 // others are the workers that are asked which tests they have, besides the one that said what the suite is: a test may be there where its
@@ -26,66 +29,147 @@ type others struct {
 	fleet *fleet
 
 	asked map[labmesh.WorkerID]labmesh.TaskID // without an answer yet
-	begun map[labmesh.WorkerID]bool           // they look; the others have no slot for that
-	kinds map[string]bool                     // of machines that have answered
+	begun map[labmesh.WorkerID]bool           // of all that were asked: whether they had a slot for that
+	lists []suite.List                        // that are known, from the first on
 	news  chan listed
 	done  time.Time // when nothing else was left to do
 }
 
 // listed is what a worker has collected.
 type listed struct {
-	by     labmesh.WorkerID
-	begun  bool // it is about to, and the rest is not there yet
-	cases  []suite.Case
-	broken []suite.CollectError
-	err    error
+	suite.List
+	begun bool // it is about to, and the rest is not there yet
+	err   error
 }
 
-// ask has all but one worker collect the suite too, each in a task of its own if it has not begun with a share.
-func (o *others) ask(but labmesh.WorkerID, begun map[labmesh.WorkerID]labmesh.TaskID) {
-	if o.link.cfg.Framework != Pytest && o.link.cfg.Framework != Unittest || o.link.cfg.CollectOnly || o.link.cfg.Shards.Part != 0 || o.asked != nil || but == "" {
+// ask has workers collect the suite too that were not asked before, but for one, each in a task of its own if it has no opening.
+func (o *others) ask(but labmesh.WorkerID, openings map[labmesh.WorkerID]labmesh.TaskID) {
+	if but == "" {
 		return
 	}
-	o.asked = map[labmesh.WorkerID]labmesh.TaskID{}
-	o.begun, o.kinds = map[labmesh.WorkerID]bool{}, map[string]bool{o.fleet.fits[but].kind: true}
-	kinds := map[string]int{o.fleet.fits[but].kind: 1}
+	kinds := map[string]int{o.fleet.kind(but): 1}
 	var ids []labmesh.WorkerID
 	for _, w := range o.fleet.usable {
-		if w.ID != but {
+		if _, before := o.begun[w.ID]; before {
+			kinds[o.fleet.kind(w.ID)]++
+		} else if w.ID != but {
 			ids = append(ids, w.ID)
 		}
 	}
 	slices.Sort(ids)
+	slices.SortStableFunc(ids, func(a, b labmesh.WorkerID) int { return o.fleet.busy[a] - o.fleet.busy[b] })
 	rank := make(map[labmesh.WorkerID]int, len(ids))
 	for _, id := range ids {
-		kind := o.fleet.fits[id].kind
-		rank[id] = kinds[kind]
-		kinds[kind]++
+		rank[id] = kinds[o.fleet.kind(id)]
+		kinds[o.fleet.kind(id)]++
 	}
 	slices.SortStableFunc(ids, func(a, b labmesh.WorkerID) int { return rank[a] - rank[b] })
-	for i, by := range ids[:min(len(ids), askedMost)] {
-		id := o.link.cfg.taskID(fmt.Sprintf("tests-%d", i+1))
-		o.asked[by] = id
-		tell := func(l listed) {
-			select {
-			case o.news <- l:
-			case <-o.link.work.Done():
-			}
+	for _, by := range ids {
+		if len(o.begun) >= askedMost || len(o.begun) >= askedAlike && rank[by] > 0 {
+			return
 		}
-		o.link.jobs.Go(func() {
-			l := listed{by: by, err: labmesh.Refuse(labmesh.NotFound, "%s has not begun", by)}
-			if of := begun[by]; of != "" {
-				tell(listed{by: by, begun: true})
-				l.cases, l.broken, l.err = o.link.listOf(of)
-			}
-			if l.err != nil {
-				if l.err = o.link.submitCollection(id, by); l.err == nil {
-					l.cases, l.broken, l.err = o.link.awaitList(id, func() { tell(listed{by: by, begun: true}) })
-				}
-			}
-			tell(l)
-		})
+		id := o.link.cfg.taskID(fmt.Sprintf("tests-%d", len(o.begun)+1))
+		o.asked[by], o.begun[by] = id, false
+		o.link.jobs.Go(func() { o.hear(by, openings[by], id) })
 	}
+}
+
+// hear passes on what a worker collects: in its opening, or else in a task of this id.
+func (o *others) hear(by labmesh.WorkerID, opening, id labmesh.TaskID) {
+	tell := func(l listed) {
+		l.By = by
+		select {
+		case o.news <- l:
+		case <-o.link.work.Done():
+		}
+	}
+	begins := func() { tell(listed{begun: true}) }
+	if opening != "" && o.link.awaitStart(opening) {
+		begins()
+		if list, err := o.link.listOf(opening); err == nil {
+			tell(listed{List: list})
+			return
+		}
+	}
+	l := listed{err: o.link.submitCollection(id, by)}
+	if l.err == nil {
+		l.List, l.err = o.link.awaitList(id, begins)
+	}
+	tell(l)
+}
+
+// take takes in news, and reports whether there is one more list.
+func (o *others) take(l listed) bool {
+	if o.begun[l.By] = true; l.begun {
+		return false
+	}
+	delete(o.asked, l.By)
+	if l.err != nil {
+		o.link.cfg.Note("labmesh: %s did not say which tests it has: %v", o.fleet.host(l.By), l.err)
+		return false
+	}
+	if l.By == o.lists[0].By {
+		return false // it was asked before it came first
+	}
+	o.add(l.List)
+	return true
+}
+
+// add keeps a list.
+func (o *others) add(l suite.List) {
+	for i := range l.Cases {
+		c := &l.Cases[i]
+		c.Home, c.Quarantined = l.By, o.link.cfg.Quarantine.Holds(c.ID, o.link.began)
+	}
+	l.Devices = o.fleet.fits[l.By].devices
+	o.lists = append(o.lists, l)
+}
+
+// ids are those of all cases, as a worker has collected them.
+func (o *others) ids(by labmesh.WorkerID) (ids []string) {
+	if at := slices.IndexFunc(o.lists, func(l suite.List) bool { return l.By == by }); at >= 0 {
+		for _, c := range o.lists[at].Cases {
+			ids = append(ids, c.ID)
+		}
+	}
+	return ids
+}
+
+// awaited reports whether an answer is still to be waited for, with nothing else to do. The first collection took overhead seconds.
+// Lacking says that tests were skipped, or not collected.
+func (o *others) awaited(overhead float64, lacking bool) bool {
+	if o.done.IsZero() {
+		o.done = time.Now()
+	}
+	for id := range o.asked {
+		most := othersBegin
+		switch wanted := lacking || o.unlike(id); {
+		case o.begun[id] && wanted:
+			most = othersWanted
+		case o.begun[id], wanted && o.fleet.busy[id] == 0:
+			most = othersLate + time.Duration(othersLateBy*overhead*float64(time.Second))
+		}
+		if time.Since(o.done) < most {
+			return true
+		}
+	}
+	return false
+}
+
+// unlike reports whether no worker of the same kind has answered.
+func (o *others) unlike(id labmesh.WorkerID) bool {
+	return !slices.ContainsFunc(o.lists, func(l suite.List) bool { return o.fleet.kind(l.By) == o.fleet.kind(id) })
+}
+
+// silent names those that have not answered, and may well have more.
+func (o *others) silent(lacking bool) string {
+	var names []string
+	for _, id := range slices.Sorted(maps.Keys(o.asked)) {
+		if lacking || o.begun[id] || o.unlike(id) {
+			names = append(names, o.fleet.host(id))
+		}
+	}
+	return strings.Join(names, ", ")
 }
 
 // leave cancels the questions that are open.
@@ -95,63 +179,4 @@ func (o *others) leave() {
 	for _, id := range o.asked {
 		_, _ = o.link.cfg.Mesh.Cancel(ctx, id, "the suite has ended") // what cannot be cancelled ends by itself
 	}
-	o.asked = nil
-}
-
-// takeOthers takes the list of another worker into the suite.
-func (r *runner) takeOthers(l listed) {
-	if r.others.begun[l.by] = true; l.begun {
-		return
-	}
-	delete(r.others.asked, l.by)
-	if l.err != nil {
-		return // it can say nothing now, or is gone with what only it has
-	}
-	r.others.kinds[r.fleet.fits[l.by].kind] = true
-	r.others.done = time.Time{}
-	there := map[string]bool{}
-	for i := range l.cases {
-		c := &l.cases[i]
-		c.Home, c.Quarantined = l.by, r.cfg.Quarantine.Holds(c.ID, r.link.began)
-		r.collector.ids[l.by] = append(r.collector.ids[l.by], c.ID)
-		there[c.File] = there[c.File] || c.Skipped == ""
-	}
-	for _, e := range l.broken {
-		there[e.File] = false
-	}
-	r.collector.errors = slices.DeleteFunc(r.collector.errors, func(e suite.CollectError) bool { return there[e.File] }) // it is fine where it can run
-	r.queue.Others(l.cases)
-}
-
-// over reports whether there is nothing more to do, nor to be expected: it waits a little for those who have not said which tests they have.
-func (r *runner) over() bool {
-	if !r.queue.Done() {
-		r.others.done = time.Time{}
-		return false
-	}
-	switch {
-	case r.queue.Stopped() != "":
-		return true
-	case r.collector.late != nil:
-		return false
-	case len(r.others.asked) == 0:
-		return true
-	}
-	if r.others.done.IsZero() {
-		r.others.done = time.Now()
-	}
-	waited := time.Since(r.others.done)
-	var names []string
-	for id := range r.others.asked {
-		if most := othersLate + time.Duration(othersLateBy*r.collector.overhead*float64(time.Second)); waited < othersBegin || r.others.begun[id] && waited < most {
-			return false
-		}
-		if fit := r.fleet.fits[id]; !r.others.kinds[fit.kind] { // it may well have tests of its own
-			names = append(names, firstOf(fit.host, string(id)))
-		}
-	}
-	if slices.Sort(names); len(names) > 0 {
-		r.cfg.Note("labmesh: not waited for: %s, to say which tests are only there", strings.Join(names, ", "))
-	}
-	return true
 }

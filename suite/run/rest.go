@@ -17,8 +17,9 @@ func (c *collector) askEarly(t api.Task) {
 		return
 	}
 	c.link.jobs.Go(func() {
-		early := &told{home: labmesh.WorkerID(t.Worker)}
-		early.cases, early.broken, early.err = c.link.listOf(t.ID)
+		early := &told{}
+		early.List, early.err = c.link.listOf(t.ID)
+		early.By = labmesh.WorkerID(t.Worker)
 		select {
 		case c.tells <- early:
 		case <-c.link.work.Done():
@@ -32,7 +33,7 @@ func (c *collector) awaitRest() {
 	c.late = late
 	c.link.jobs.Go(func() {
 		t := &told{}
-		t.cases, t.broken, t.err = c.link.awaitList(c.collects, nil)
+		t.List, t.err = c.link.awaitList(c.collects, nil)
 		late <- t
 	})
 }
@@ -40,10 +41,11 @@ func (c *collector) awaitRest() {
 // takeRest takes in what is wrong with packages without tests.
 func (r *runner) takeRest(t *told) {
 	r.collector.late = nil
-	if r.collector.errors = t.broken; t.err != nil {
-		r.collector.errors = []suite.CollectError{{Message: fmt.Sprintf("the packages without tests could not be built (%s): %v", r.collector.collects, t.err)}}
+	first := &r.others.lists[0]
+	if first.Errors = t.Errors; t.err != nil {
+		first.Errors = []suite.CollectError{{Message: fmt.Sprintf("the packages without tests could not be built (%s): %v", r.collector.collects, t.err)}}
 	}
-	if r.cfg.FailFast && len(r.collector.errors) > 0 {
+	if r.cfg.FailFast && len(r.others.errors()) > 0 {
 		r.queue.Stop("not all could be built, and --fail-fast was given")
 	}
 }

@@ -81,9 +81,9 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 		})
 	}
 	f := &fleet{link: l, fits: map[labmesh.WorkerID]fit{}, heard: map[labmesh.WorkerID]int{}}
-	o := &others{link: l, fleet: f, news: make(chan listed)}
+	o := &others{link: l, fleet: f, news: make(chan listed), asked: map[labmesh.WorkerID]labmesh.TaskID{}, begun: map[labmesh.WorkerID]bool{}}
 	r := &runner{
-		cfg: &cfg, link: l, fleet: f, others: o, collector: &collector{link: l, fleet: f, others: o, tells: make(chan *told), ids: map[labmesh.WorkerID][]string{}},
+		cfg: &cfg, link: l, fleet: f, others: o, collector: &collector{link: l, fleet: f, others: o, tells: make(chan *told)},
 		chunks: map[labmesh.TaskID]*task{}, byID: map[suite.ChunkID]*task{}, agreed: make(chan agreed), shares: map[labmesh.WorkerID]Share{}, told: map[string]bool{},
 	}
 	ready := make(chan struct{})
@@ -99,6 +99,8 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 	}
 	err := r.all(ctx)
 	rep := r.report()
+	r.others.noteErrors()
+	r.others.noteMissed(rep.Results)
 	rep.Interrupted = ctx.Err() != nil
 	return rep, err
 }
@@ -111,35 +113,37 @@ func (r *runner) all(ctx context.Context) error {
 	}
 	r.fleet.look()
 	historyOf := r.link.askHistory()
-	cases, err := r.collector.cases(ctx)
+	first, err := r.collector.collect(ctx)
+	if err == nil && ctx.Err() == nil {
+		r.fleet.look()
+		r.others.add(first)
+		r.others.ask(first.By, r.collector.openings())
+		r.collector.gather(ctx)
+	}
 	if err != nil || ctx.Err() != nil {
 		r.collector.shut()
 		return err
 	}
-	cases = r.choose(cases)
+	cases, wanted := r.choose()
 	before := historyOf(cases)
 	start := r.recall(cases, before)
 	r.queue = suite.New(cases, suite.Options{
 		Retries: r.cfg.Retries, FailFast: r.cfg.FailFast, MaxFail: r.cfg.MaxFail, Parallel: r.cfg.Shards.Parallel, Overhead: r.collector.overhead + before.shared, Together: r.cfg.Together,
 		Divisible:   r.cfg.Framework == Pytest || r.cfg.Framework == Unittest,
 		Start:       start,
+		Wanted:      wanted,
 		Setups:      before.starts,
 		Quarantined: func(id string) bool { return r.cfg.Quarantine.Holds(id, r.link.began) },
 	})
+	r.queue.SetWorkers(r.fleet.usable)
+	r.merge()
 	if r.cfg.CollectOnly {
 		return nil
 	}
 	if err := r.takeUp(); err != nil {
 		return err
 	}
-	if r.cfg.FailFast && len(r.collector.errors) > 0 {
-		r.queue.Stop("not all could be collected, and --fail-fast was given")
-	}
-	r.fleet.look()
-	r.queue.SetWorkers(r.fleet.usable)
-	openings := r.collector.openings()
 	r.adopt()
-	r.others.ask(r.collector.home, openings)
 	return r.loop(ctx)
 }
 
@@ -170,10 +174,15 @@ func (r *runner) loop(ctx context.Context) error {
 		case ws := <-r.fleet.news:
 			r.fleet.take(ws)
 			r.queue.SetWorkers(r.fleet.usable)
+			if !r.queue.Done() {
+				r.others.ask(r.others.lists[0].By, nil)
+			}
 		case t := <-r.collector.late:
 			r.takeRest(t)
 		case l := <-r.others.news:
-			r.takeOthers(l)
+			if r.others.take(l) {
+				r.merge()
+			}
 		case a := <-r.agreed:
 			if a.more {
 				r.queue.Extended(a.chunk, a.cases, a.err)
@@ -240,6 +249,9 @@ func (r *runner) obey() {
 			if t := r.byID[o.Withdraw]; t != nil {
 				t.recalled = true
 				r.link.cancel(t.id, o.Why)
+				if o.Why == suite.NoTimeForSkips {
+					r.cfg.Note("labmesh: not waited for: %s, to try tests that skipped themselves elsewhere", r.fleet.host(t.chunk.Worker))
+				}
 			}
 		}
 	}
@@ -278,8 +290,11 @@ func (r *runner) divide(o suite.Order) {
 func (r *runner) start(c *suite.Chunk) {
 	t := &task{id: r.cfg.taskID(strconv.Itoa(int(c.ID))), chunk: c, heard: time.Now()}
 	r.chunks[t.id], r.byID[c.ID] = t, t
-	s := r.cfg.chunkSpec(t.id, c, r.collector.ids)
+	s := r.cfg.chunkSpec(t.id, c, r.others.ids)
 	s.Env = r.fleet.env(c.Worker, r.queue.Counts().Total)
+	if !c.Placed && slices.ContainsFunc(c.Cases, func(one suite.Case) bool { return one.Home != c.Worker }) {
+		s.Env = r.cfg.afterOthers(s.Env)
+	}
 	var behind []labmesh.TaskID
 	if first := r.byID[1]; first != nil && first != t { // it is the longest, and the collection of Go still has a slot: another is to wait for that
 		behind = append(behind, first.id)
@@ -309,7 +324,7 @@ func (r *runner) show(final bool) {
 	p.Chunks, p.Workers, p.Stalled = r.queue.Busy(now)
 	p.ETA = time.Duration(r.queue.ETA(now) * float64(time.Second))
 	if p.Chunks == 0 && !final {
-		p.Waiting = r.fleet.waits()
+		p.Waiting = cmp.Or(r.others.waits(), r.fleet.waits(r.chunks))
 	}
 	if n := r.queue.Failures(); n != r.seen || final {
 		r.seen = n
@@ -333,10 +348,11 @@ func (r *runner) show(final bool) {
 }
 
 func (r *runner) report() *Report {
-	rep := &Report{ID: r.cfg.ID, Name: r.cfg.Name, Framework: r.cfg.Framework, Began: r.link.began, Took: time.Since(r.link.began), Errors: r.collector.errors,
+	rep := &Report{ID: r.cfg.ID, Name: r.cfg.Name, Framework: r.cfg.Framework, Began: r.link.began, Took: time.Since(r.link.began), Errors: r.others.errors(),
 		Collection: r.collector.collects, Chunks: len(r.byID), Workers: r.shares, History: r.history,
 		Ran: slices.SortedFunc(slices.Values(r.ran), func(a, b Ran) int { return cmp.Compare(a.Chunk, b.Chunk) })}
 	if r.queue != nil {
+		rep.Spared = r.cfg.Shards.Part > 0 && r.queue.Counts().Total == 0 && slices.ContainsFunc(r.others.lists, func(l suite.List) bool { return len(l.Cases) > 0 })
 		rep.Results, rep.Counts = r.queue.Final()
 		rep.Stopped = r.queue.Stopped()
 	}

@@ -41,7 +41,7 @@ func TaskName(name string) string {
 }
 
 // chunkSpec is the task that runs a chunk. Listed are the cases as each worker has collected them.
-func (c *Config) chunkSpec(id labmesh.TaskID, chunk *suite.Chunk, listed map[labmesh.WorkerID][]string) labmesh.Spec {
+func (c *Config) chunkSpec(id labmesh.TaskID, chunk *suite.Chunk, listed func(labmesh.WorkerID) []string) labmesh.Spec {
 	conf := chunkConfig{
 		Suite: c.ID, Framework: c.Framework, Args: slices.Concat(c.Select, c.Args), Timeout: c.CaseTimeout.Seconds(), Try: chunk.Try,
 		FailFast: c.FailFast && c.Retries == 0, Command: c.Command, Others: len(c.Files) > 1,
@@ -57,7 +57,7 @@ func (c *Config) chunkSpec(id labmesh.TaskID, chunk *suite.Chunk, listed map[lab
 		for i := range ids {
 			ids[i] = chunk.Cases[i].ID
 		}
-		conf.Places = labmesh.PlacesOf(ids, listed[chunk.Cases[0].Home])
+		conf.Places = labmesh.PlacesOf(ids, listed(chunk.Cases[0].Home))
 	}
 	for _, one := range chunk.Cases {
 		if one.Whole {
@@ -76,6 +76,16 @@ func (c *Config) chunkSpec(id labmesh.TaskID, chunk *suite.Chunk, listed map[lab
 	s.TaskID, s.MaxAttempts = id, 1 // what does not end goes back into the queue
 	s.Requirements.WorkerID = chunk.Worker
 	return s
+}
+
+// afterOthers is env for a task on another worker than the one that collected its cases.
+func (c *Config) afterOthers(env map[string]string) map[string]string {
+	if c.Framework != Go {
+		return env
+	}
+	with := map[string]string{labmesh.OthersVariable: "1"}
+	maps.Copy(with, env)
+	return with
 }
 
 // spec is a task of the suite.

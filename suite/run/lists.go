@@ -1,0 +1,120 @@
+package run
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/suite"
+)
+
+// gather waits for the lists of the other workers, where what is to be done first depends on them all.
+func (c *collector) gather(ctx context.Context) {
+	cfg, o := c.link.cfg, c.others
+	first := &o.lists[0]
+	if !cfg.CollectOnly && !cfg.Choice.LastFailed && cfg.Together == "" && (!cfg.FailFast || len(first.Errors) == 0) {
+		return
+	}
+	lacking := len(first.Errors) > 0 || slices.ContainsFunc(first.Cases, func(c suite.Case) bool { return c.Marked || c.Skipped != "" })
+	for ctx.Err() == nil && c.link.work.Err() == nil && o.awaited(c.overhead, lacking) {
+		select {
+		case l := <-o.news:
+			o.take(l)
+		case ev := <-c.link.events:
+			c.keep(ev)
+		case <-time.After(tickEvery):
+			cfg.Show(Progress{Collecting: true, Waiting: o.waits()})
+		}
+	}
+}
+
+// waits says who is waited for, once that takes a while.
+func (o *others) waits() string {
+	if o.done.IsZero() || len(o.asked) == 0 || time.Since(o.done) < othersLate {
+		return ""
+	}
+	return "for " + o.silent(true) + " to collect the tests"
+}
+
+// errors are those of the lists that stand.
+func (o *others) errors() []suite.CollectError {
+	stand, _ := suite.WeighErrors(o.lists)
+	return stand
+}
+
+// noteErrors says which workers could not collect what others could.
+func (o *others) noteErrors() {
+	stand, excused := suite.WeighErrors(o.lists)
+	everywhere := func(e suite.CollectError) bool {
+		return !slices.ContainsFunc(o.lists, func(l suite.List) bool { return !l.Fails(e.File) })
+	}
+	stand = slices.DeleteFunc(stand, everywhere)
+	for _, l := range o.lists {
+		if left := excused[l.By]; len(left) > 0 {
+			o.link.cfg.Note("labmesh: %s leaves %s to other workers: %s", o.fleet.host(l.By), filesOf(left), suite.Uncollected(left[:1])[0].Reason)
+		}
+		own := slices.DeleteFunc(slices.Clone(stand), func(e suite.CollectError) bool { return !l.Fails(e.File) })
+		if len(own) > 0 && o.link.cfg.Framework != Go { // there one worker builds what has no tests
+			o.link.cfg.Note("labmesh: %s fails to collect %s, and others do not; --tag or --hardware chooses the workers", o.fleet.host(l.By), filesOf(own))
+		}
+	}
+}
+
+// noteMissed says which workers went away before they ran what others skip.
+func (o *others) noteMissed(results []suite.Result) {
+	missed := map[labmesh.WorkerID]int{}
+	for i := range results {
+		missed[results[i].Missed]++
+	}
+	for _, l := range o.lists {
+		if n := missed[l.By]; n > 0 && l.By != "" {
+			o.link.cfg.Note("labmesh: %s went away, and might have run %d of the skipped tests", o.fleet.host(l.By), n)
+		}
+	}
+}
+
+// filesOf says in a few words what could not be collected.
+func filesOf(errors []suite.CollectError) string {
+	first := cmp.Or(errors[0].File, "the suite")
+	if len(errors) == 1 {
+		return first
+	}
+	return fmt.Sprintf("%s and %d more", first, len(errors)-1)
+}
+
+// merge gives the queue the lists that it does not have. One alone tells it nothing new.
+func (r *runner) merge() {
+	if len(r.others.lists) > 1 {
+		for _, l := range r.others.lists {
+			r.queue.Listed(l)
+		}
+	}
+	if r.cfg.FailFast && !r.cfg.CollectOnly && len(r.others.errors()) > 0 {
+		r.queue.Stop("not all could be collected, and --fail-fast was given")
+	}
+}
+
+// over reports whether there is nothing more to do, nor to be expected: it waits a little for those who have not said which tests they have.
+func (r *runner) over() bool {
+	switch {
+	case !r.queue.Done():
+		r.others.done = time.Time{}
+		return false
+	case r.queue.Stopped() != "":
+		return true
+	case r.collector.late != nil:
+		return false
+	}
+	n := r.queue.Counts()
+	lacking := n.Skipped > 0 || n.Total == 0 || len(r.others.errors()) > 0
+	if r.others.awaited(r.collector.overhead, lacking) {
+		return false
+	}
+	if names := r.others.silent(lacking); names != "" {
+		r.cfg.Note("labmesh: not waited for: %s, to say which tests are only there; --worker, --hardware or --tag has a suite wait", names)
+	}
+	return true
+}

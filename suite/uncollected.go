@@ -1,0 +1,68 @@
+package suite
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/labmesh/labmesh"
+)
+
+// CollectError is a file whose cases could not be collected. Without a file it is of the whole suite.
+type CollectError struct {
+	File    string `json:"file"`
+	Message string `json:"message"`
+}
+
+// How it reads that a machine lacks a module, a library, a file, a platform, or a newer Python or Go.
+var (
+	lack = regexp.MustCompile(`\b(Import|ModuleNotFound|FileNotFound|Syntax)Error:|cannot open shared object|unrecognized arguments|Missing required plugins|` +
+		`build constraints exclude|there is no such test in|requires go >=`)
+	noModule = regexp.MustCompile(`No module named '(\w+)`)
+)
+
+// WeighErrors sorts the errors in the lists of some workers. One is excused where another worker has done better; the others
+// stand, those of a file from one worker.
+func WeighErrors(lists []List) (stand []CollectError, excused map[labmesh.WorkerID][]CollectError) {
+	excused = map[labmesh.WorkerID][]CollectError{}
+	said := map[string]labmesh.WorkerID{}
+	for _, l := range lists {
+		for _, e := range l.Errors {
+			if slices.ContainsFunc(lists, func(other List) bool { return other.excuses(e, &l) }) {
+				excused[l.By] = append(excused[l.By], e)
+			} else if by, known := said[e.File]; !known || by == l.By {
+				stand, said[e.File] = append(stand, e), l.By
+			}
+		}
+	}
+	return stand, excused
+}
+
+// excuses reports whether a worker has collected what another could not for lack of something. Any other error may be a fault
+// that shows there alone. To skip a file is no better than to fail further down in it, unless the other lacks a module that this one has.
+func (l *List) excuses(e CollectError, of *List) bool {
+	if l.Fails(e.File) || !lack.MatchString(e.Message) && !beyond(l.Devices, of.Devices) {
+		return false
+	}
+	if m := noModule.FindStringSubmatch(e.Message); m != nil && len(of.Has) > 0 && len(l.Has) > 0 {
+		if name := strings.ToLower(m[1]); !slices.Contains(of.Has, name) {
+			return slices.Contains(l.Has, name) // else it has not come to that import
+		}
+	}
+	below := func(file string) bool { return within(file, e.File) }
+	has := func(skipped bool) bool {
+		return slices.ContainsFunc(l.Cases, func(c Case) bool { return (c.Skipped != "") == skipped && below(c.File) })
+	}
+	return has(false) || !has(true) && slices.ContainsFunc(l.Files, below)
+}
+
+// Fails reports whether a worker could not collect a file, or what holds it.
+func (l *List) Fails(file string) bool {
+	return slices.ContainsFunc(l.Errors, func(e CollectError) bool { return within(file, e.File) })
+}
+
+// within reports whether a file is at a path or below it; "" is the whole suite. A Go package, ./dir, is without those below it.
+func within(file, at string) bool {
+	rest, ok := strings.CutPrefix(file, at)
+	return at == "" || ok && (rest == "" || rest[0] == '/' && !strings.HasPrefix(file, "./"))
+}

@@ -1,0 +1,38 @@
+package suite_test
+
+import (
+	"testing"
+
+	"github.com/labmesh/labmesh/suite"
+)
+
+func TestAnErrorOfOneMachineStandsUnlessItLacksSomething(t *testing.T) {
+	t.Parallel()
+	const file, noTorch, fault = "t/test_a.py", "ModuleNotFoundError: No module named 'torch'", "ZeroDivisionError: division by zero"
+	runs, skips := []suite.Case{{File: file, Name: "test_a"}}, []suite.Case{{File: file, Skipped: "no GPU"}}
+	for name, c := range map[string]struct {
+		at, message string
+		other       suite.List
+		stands      int
+	}{
+		"a module":                    {file, noTorch, suite.List{Cases: runs}, 0},
+		"for a conftest.py":           {"t", noTorch, suite.List{Cases: runs}, 0},
+		"for the whole suite":         {"", noTorch, suite.List{Cases: runs}, 0},
+		"for tests that are left out": {file, noTorch, suite.List{Files: []string{file}}, 0},
+		"for tests that skip":         {file, noTorch, suite.List{Cases: skips, Has: []string{"torch"}}, 0},
+		"a device":                    {file, "RuntimeError: no driver", suite.List{Cases: runs, Devices: []string{"cuda"}}, 0},
+		"a module that nobody has":    {file, noTorch, suite.List{Cases: runs, Has: []string{"sh"}}, 1},
+		"a fault":                     {file, fault, suite.List{Cases: runs}, 1},
+		"a fault behind a skip":       {file, noTorch, suite.List{Cases: skips, Files: []string{file}}, 1},
+		"in a file that is ignored":   {file, noTorch, suite.List{}, 1},
+		"on both":                     {file, noTorch, suite.List{Files: []string{file}, Errors: []suite.CollectError{{File: file, Message: fault}}}, 1},
+		"above another Go package":    {"./a", "undefined: x", suite.List{Cases: []suite.Case{{File: "./a/b"}}, Devices: []string{"cuda"}}, 1},
+	} {
+		one := suite.List{By: "one", Has: []string{"sh"}, Errors: []suite.CollectError{{File: c.at, Message: c.message}}}
+		for _, lists := range [][]suite.List{{one, c.other}, {c.other, one}} {
+			if stand, excused := suite.WeighErrors(lists); len(stand) != c.stands || len(excused["one"]) != 1-c.stands {
+				t.Errorf("%s: %v stand, %v are excused", name, stand, excused)
+			}
+		}
+	}
+}

@@ -1,0 +1,98 @@
+package suite
+
+import (
+	"slices"
+
+	"github.com/labmesh/labmesh"
+)
+
+// Machines are unlike: one has a test that another lacks, or skips. A case goes to a worker that can run it, where there is one.
+
+// List is what a worker has found as it collected a suite.
+type List struct {
+	By      labmesh.WorkerID
+	Devices []string // its traits but for the platform
+	Cases   []Case
+	Errors  []CollectError
+	Files   []string // that it has imported, or tried to
+	Has     []string // names of the modules and programs of the machine, in small letters
+}
+
+// listers is a set of workers whose lists are known. Each has a bit.
+type listers uint64
+
+// machine is what tells a worker from others.
+type machine struct {
+	traits []string        // see [Worker.Traits]
+	has    map[string]bool // see [List.Has]
+	self   listers         // empty until its list is known
+	like   listers         // itself; until then those with the same traits
+	there  listers         // all that take work now
+}
+
+// where is what is known of the workers for one case.
+type where struct {
+	lacks   listers // do not have it
+	marks   listers // have it with a mark that skips it
+	hoped   listers // may run it, after others have skipped it
+	tried   listers // have skipped it, or had no time for it
+	lost    listers // were lost while it was next
+	skipped []Run   // before it was given to others
+}
+
+// can reports whether a case is for a worker: no other that is there would do better.
+func (m *machine) can(it *item) bool {
+	if it.hoped&m.there != 0 {
+		return it.hoped&m.self != 0
+	}
+	able := m.there &^ it.lacks
+	if able&^it.marks != 0 {
+		able &^= it.marks
+	}
+	return able == 0 || m.like == 0 || able&m.like != 0
+}
+
+func (m *machine) cannot(it *item) bool { return !m.can(it) }
+
+// misses reports whether a worker does not have a case that another has: what it says of that is no verdict.
+func (m *machine) misses(it *item) bool { return it.lacks&m.self != 0 && m.cannot(it) }
+
+// beyond reports whether some traits have one that others lack.
+func beyond(traits, others []string) bool {
+	return slices.ContainsFunc(traits, func(trait string) bool { return !slices.Contains(others, trait) })
+}
+
+// compare tells the workers that are there of one another.
+func compare(workers []*worker) {
+	var listed []*worker
+	for _, w := range workers {
+		if w.self != 0 && w.slots > 0 {
+			listed = append(listed, w)
+		}
+	}
+	for _, w := range workers {
+		w.like, w.there = w.self, 0
+		for _, o := range listed {
+			if w.there |= o.self; w.self == 0 && slices.Equal(w.traits, o.traits) {
+				w.like |= o.self
+			}
+		}
+	}
+}
+
+// keepTogether has the cases of each group avoid the workers that would not run one of them, as long as one of all is left.
+func (b *backlog) keepTogether(all listers) {
+	for i := range b.groups {
+		var avoid listers
+		for _, it := range b.groups[i].all {
+			if more := avoid | it.lacks | it.marks; more != all {
+				avoid = more
+			}
+		}
+		for _, it := range b.groups[i].all {
+			if (it.lacks|it.marks)&^avoid == 0 {
+				it.marks |= avoid
+			}
+		}
+	}
+}
