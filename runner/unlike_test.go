@@ -15,7 +15,7 @@ import (
 func TestAListSaysWhatIsSkippedAndInstalledHere(t *testing.T) {
 	t.Parallel()
 	needPytest(t)
-	tree := map[string]string{"test_empty.py": "", "test_a.py": `import pytest, unittest
+	tree := map[string]string{"test_empty.py": "", "test_a.py": `import unittest
 class A(unittest.TestCase):
     @unittest.skipUnless(False, "no GPU")
     def test_gpu(self): pass
@@ -23,6 +23,7 @@ class A(unittest.TestCase):
 @unittest.skip("no GPU")
 class B(unittest.TestCase):
     def test_gpu(self): pass
+`, "test_b.py": `import pytest
 @pytest.mark.skipif(True, reason="no GPU")
 def test_gpu(): pass
 @pytest.mark.skipif(False, reason="no CPU")
@@ -42,7 +43,7 @@ def test_later(): pass
 		list := must.Get(os.Open(filepath.Join(c.a.Keep(), "collected.jsonl")))(t)
 		must.Do(t, json.NewDecoder(list).Decode(&first))
 		must.Do(t, list.Close())
-		if !slices.Equal(marked, want) || !slices.Contains(first.Has, "pluggy") || !slices.Contains(first.Has, "sh") || !slices.Contains(first.Imported, "test_empty.py") {
+		if !slices.Equal(marked, want) || !slices.Contains(first.Has, "json") || !slices.Contains(first.Has, "sh") || !slices.Contains(first.Imported, "test_empty.py") {
 			t.Errorf("%s: marked are %q, imported %q, and it has %d names", f, marked, first.Imported, len(first.Has))
 		}
 	}

@@ -3,8 +3,8 @@ import contextlib
 import os
 import re
 import sys
-from typing import TYPE_CHECKING
 
+TYPE_CHECKING = False  # unittest starts sooner without typing
 if TYPE_CHECKING:
     from pytest import Item
 
