@@ -49,3 +49,22 @@ def pytest_sessionfinish(session):
 		b.run(t, b.attempt(t, tree, suite.Config{Framework: suite.Pytest, Cases: []string{"test_a.py::test_a"}})).want(t, "pytest::", labmesh.TestError, says)
 	}
 }
+
+func TestExitHandlersHaveTheirSay(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("it takes as long as an interpreter has to end")
+	}
+	needPytest(t)
+	for says, text := range map[string]string{
+		"exit code 3":   "atexit.register(lambda: (time.sleep(11), os._exit(3)))",
+		"exit code 4":   "atexit.register(os._exit, 4); threading.Thread(target=time.sleep, args=(600,)).start()",
+		"took over 20s": "atexit.register(time.sleep, 600)",
+	} {
+		t.Run(says, func(t *testing.T) {
+			t.Parallel()
+			tree := map[string]string{"test_a.py": "import atexit, os, threading, time\ndef test_a(): " + text}
+			runChunk(t, tree, suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_a"), CaseTimeout: 10}).want(t, "pytest::", labmesh.TestError, says)
+		})
+	}
+}

@@ -20,7 +20,8 @@ const (
 	lineBytesMax   = 1 << 20                // of one event; a longer one is left out
 	eventsBytesMax = 4 << 30                // of one program. Go makes an event of 150 bytes or more of each line that a test logs
 	fileBytesMax   = 256 << 20              // of other files that it writes
-	endMax         = 10 * time.Second       // for an interpreter that has said that it is done to end
+	endMax         = 10 * time.Second       // for an interpreter that has said that it is done to come to its exit handlers
+	handlersMax    = 2 * time.Minute        // for these, where tests have no timeout
 	tearDownMax    = 10 * time.Second       // for one that is cancelled to tear down what its tests had
 	stackDelay     = 200 * time.Millisecond // after a timeout, for the stacks to be written
 	stackDelayMax  = 2 * time.Second        // on a machine that is very busy

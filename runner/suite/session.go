@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -51,6 +52,7 @@ const (
 	kindNextPort    = "next port"   // and it has bound the one after
 	kindInUse       = "in use"      // a test has printed so, and the framework keeps that to itself
 	kindDone        = "done"
+	kindExiting     = "exiting" // its exit handlers begin
 )
 
 // testsFailed is the exit code of both frameworks that says no more than that tests failed.
@@ -83,8 +85,17 @@ type closing struct {
 	last     *event // the end of that test, until the interpreter has ended
 	done     bool
 	doneAt   time.Time
-	code     int  // with which it meant to exit when it was done
+	code     int // with which it meant to exit when it was done
+	exiting  bool
 	lingered bool // it was done, and had to be killed
+}
+
+// endWithin is how long it may take to come to its exit handlers, or to run them.
+func (c *closing) endWithin(conf *Config) time.Duration {
+	if !c.exiting {
+		return endMax
+	}
+	return cmp.Or(aroundMax(conf), handlersMax)
 }
 
 // found is what an interpreter found as it collected tests.
@@ -174,6 +185,8 @@ func (s *session) line(line []byte) {
 		s.c.turn.suspect = true
 	case kindInterrupted:
 		s.interrupt, s.well = e.Text, e.Verdict == labmesh.TestSkipped
+	case kindExiting:
+		s.exiting, s.doneAt = true, time.Time{}
 	case kindDone:
 		s.done, s.code, s.found.importing = true, e.Code, ""
 		s.c.setUp(e.Setups)
@@ -249,7 +262,7 @@ func (s *session) look(now time.Time) (kill bool) {
 	case s.done && s.doneAt.IsZero():
 		s.doneAt = now
 	case s.done:
-		s.lingered = now.Sub(s.doneAt) > endMax
+		s.lingered = now.Sub(s.doneAt) > s.endWithin(&s.c.conf)
 		return s.lingered
 	case s.running == "" || s.c.conf.CaseTimeout == 0 || s.waits() || s.cancelled:
 	case s.since.IsZero():
@@ -316,6 +329,9 @@ func (s *session) diskFull() error {
 // It reports whether the chunk goes on in another.
 func (s *session) conclude(exit process.Exit, err error) (more bool) {
 	s.sayLast()
+	if s.lingered && s.exiting {
+		s.failedOutside("after the last of its tests it was killed", fmt.Sprintf("an exit handler, or a process that it waits for, took over %s", s.endWithin(&s.c.conf)))
+	}
 	if s.lingered { // alone it exits so, once its last thread has ended
 		exit = process.Exit{Code: s.code}
 	}

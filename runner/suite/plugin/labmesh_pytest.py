@@ -647,6 +647,7 @@ def main():
     import labmesh_machine as machine
     import labmesh_needs as needs
     from labmesh_compiled import keep_compiled, keep_rewritten
+    from labmesh_exit import leave
     from labmesh_installed import install
     from labmesh_times import Stopwatch
 
@@ -679,7 +680,7 @@ def main():
         if os.path.exists(plan["coverage"]):
             cover.free_of_place(plan["coverage"])
     events.write("done", code=code, setups=watch.setups())
-    sys.exit(code)
+    leave(events, code)
 
 
 if __name__ == "__main__":  # children that are spawned import this file too

@@ -11,6 +11,7 @@ sys.path.insert(0, HERE)
 import labmesh_events as helpers
 import labmesh_machine as machine
 from labmesh_compiled import keep_compiled
+from labmesh_exit import leave
 from labmesh_installed import install
 from labmesh_modules import is_package, load, module_name
 from labmesh_times import Stopwatch
@@ -491,7 +492,7 @@ def main():
             raise
         code, setups = 0 if result.wasSuccessful() else 1, result.watch.setups()
     events.write("done", code=code, setups=setups)
-    sys.exit(code)
+    leave(events, code)
 
 
 if __name__ == "__main__":  # children that are spawned import this file too
