@@ -162,7 +162,7 @@ GROUP BY r.suite ORDER BY ago`
 FROM test_results AS r JOIN distributed_tasks AS t USING (task_id)
 WHERE r.framework = %s AND r.suite <> %s AND r.time > now()::TIMESTAMP - INTERVAL %d DAY AND coalesce(t.labels->>'repository', '') = %s%s
   AND NOT (r.try > 1 AND r.verdict IN ('skipped', 'xfailed')) -- the failure before it stands
-QUALIFY row_number() OVER (PARTITION BY r.file, r.name, r.parameters ORDER BY r.log_index DESC, r.place DESC) = 1`
+QUALIFY row_number() OVER (PARTITION BY r.file, r.name, r.parameters ORDER BY r.log_index DESC, r.place DESC) = 1 ORDER BY ALL`
 	pastErrors = `SELECT file, epoch(max(end_time)) FROM (
   SELECT unnest(t.result->>'$.not_collected_files[*]') AS file, t.end_time FROM distributed_tasks AS t
   WHERE t.type = 'suite' AND (t.config->>'framework') = %s AND t.end_time > now()::TIMESTAMP - INTERVAL %d DAY AND coalesce(t.labels->>'repository', '') = %s%s)
@@ -182,7 +182,7 @@ func (r *runner) past() (p past, err error) {
 	}
 	var only string
 	p.runs, only = nearest(runs.Rows, r.cfg.Task.Labels["branch"], r.cfg.Choice.By)
-	reply, err := r.cfg.Mesh.Query(r.link.work, api.QueryRequest{SQL: fmt.Sprintf(pastCases, quote(framework), quote(r.cfg.ID), historyDays, quote(repository), only), MaxRows: api.QueryRowsMax})
+	reply, err := r.link.rows(r.link.work, fmt.Sprintf(pastCases, quote(framework), quote(r.cfg.ID), historyDays, quote(repository), only))
 	if err != nil {
 		return p, err
 	}

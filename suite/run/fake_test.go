@@ -425,6 +425,10 @@ func (m *fakeMesh) Query(_ context.Context, q api.QueryRequest) (api.QueryReply,
 		reply.Rows = append(reply.Rows, []any{json.Number(fmt.Sprint(i)), json.Number("1"), string(m.tasks[labmesh.TaskID(id)].Worker), "pytest", c.File, c.Name, nil,
 			string(c.Verdict), json.Number(fmt.Sprint(c.Seconds)), json.Number(fmt.Sprint(c.Try)), c.Message, nil, false})
 	}
+	const room = 3
+	_, offset, _ := strings.Cut(rest, " OFFSET ")
+	from, _ := strconv.Atoi(offset)
+	reply.Rows, reply.Truncated = reply.Rows[from:min(from+room, len(reply.Rows))], len(reply.Rows) > from+room
 	return reply, nil
 }
 

@@ -228,14 +228,24 @@ func (l *link) awaitList(id labmesh.TaskID, began func()) (suite.List, error) {
 	}
 }
 
+// rows reads all rows of a query that orders them: one answer has room for the messages of some thousand failures.
+func (l *link) rows(ctx context.Context, sql string) (api.QueryReply, error) {
+	all, err := l.cfg.Mesh.Query(ctx, api.QueryRequest{SQL: sql, MaxRows: api.QueryRowsMax})
+	for more := all; err == nil && more.Truncated && len(more.Rows) > 0; {
+		more, err = l.cfg.Mesh.Query(ctx, api.QueryRequest{SQL: fmt.Sprintf("%s OFFSET %d", sql, len(all.Rows)), MaxRows: api.QueryRowsMax})
+		all.Rows = append(all.Rows, more.Rows...)
+	}
+	return all, err
+}
+
 // ledger reads all that a chunk recorded, once the ledger has it.
 func (l *link) ledger(detail api.TaskDetail) (tests []api.EventTests, err error) {
 	ctx, cancel := context.WithTimeout(l.work, ledgerWait)
 	defer cancel()
-	q := api.QueryRequest{MaxRows: api.QueryRowsMax, SQL: fmt.Sprintf(`SELECT place, attempt, worker_id, framework, file, name, parameters, verdict, seconds, try, message, log_ref, quarantined
-FROM test_results WHERE task_id = %s ORDER BY attempt, place`, quote(string(detail.ID)))}
+	q := fmt.Sprintf(`SELECT place, attempt, worker_id, framework, file, name, parameters, verdict, seconds, try, message, log_ref, quarantined
+FROM test_results WHERE task_id = %s ORDER BY attempt, place`, quote(string(detail.ID)))
 	for {
-		reply, err := l.cfg.Mesh.Query(ctx, q)
+		reply, err := l.rows(ctx, q)
 		if err != nil {
 			return nil, err
 		}

@@ -52,9 +52,9 @@ func (r *runner) takeUp() error {
 	}
 	var reply api.QueryReply
 	err := r.link.again(func() (err error) {
-		reply, err = r.cfg.Mesh.Query(r.link.work, api.QueryRequest{MaxRows: api.QueryRowsMax, SQL: fmt.Sprintf(
+		reply, err = r.link.rows(r.link.work, fmt.Sprintf(
 			`SELECT task_id, place, attempt, worker_id, framework, file, name, parameters, verdict, seconds, try, message, log_ref, quarantined
-FROM test_results WHERE suite = %s ORDER BY min(time) OVER (PARTITION BY task_id, attempt), task_id, attempt, place`, quote(r.cfg.ID))})
+FROM test_results WHERE suite = %s ORDER BY min(time) OVER (PARTITION BY task_id, attempt), task_id, attempt, place`, quote(r.cfg.ID)))
 		return err
 	})
 	if err != nil {
