@@ -29,3 +29,12 @@ func TestQuarantineTakesAnyBlank(t *testing.T) {
 		}
 	}
 }
+
+func TestAQuestionMarkIsOneCharacter(t *testing.T) {
+	t.Parallel()
+	for pattern, want := range map[string]bool{"gr??e": true, "gr????e": false, "*?e": true, "gr*???e": false} {
+		if got := must.Get(suite.ParseQuarantine(pattern))(t).Holds("größe", time.Now()); got != want {
+			t.Errorf("%s: %v", pattern, got)
+		}
+	}
+}
