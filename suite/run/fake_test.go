@@ -53,6 +53,8 @@ type fakeMesh struct {
 // fakeMachine is how a worker is unlike others.
 type fakeMachine struct {
 	hardware []string
+	running  []api.WorkerTask
+	queue    time.Duration     // until it begins to collect
 	used     int               // slots, by other tasks
 	imports  time.Duration     // that it takes longer to collect
 	skips    map[string]string // reasons, by the ids of tests
@@ -163,6 +165,7 @@ func (m *fakeMesh) run(t *fakeTask, s labmesh.Spec) {
 		t.Worker = api.Text(cmp.Or(s.Requirements.WorkerID, m.workers[0]))
 		m.mu.Unlock()
 		wait := m.pending + m.machines[cmp.Or(s.Requirements.WorkerID, m.workers[0])].imports
+		time.Sleep(m.machines[s.Requirements.WorkerID].queue)
 		if m.full[s.Requirements.WorkerID] {
 			wait = time.Hour
 		} else {
@@ -387,7 +390,7 @@ func (m *fakeMesh) Workers(context.Context) (list []api.WorkerSummary, err error
 		if m.dead[id] {
 			status = "offline"
 		}
-		list = append(list, api.WorkerSummary{ID: id, Hostname: "host-" + string(id), Status: status, Slots: max(m.cores, 1), SlotsUsed: m.machines[id].used})
+		list = append(list, api.WorkerSummary{ID: id, Hostname: "host-" + string(id), Status: status, Slots: max(m.cores, 1), Running: m.machines[id].running, SlotsUsed: m.machines[id].used})
 	}
 	return list, nil
 }

@@ -21,8 +21,9 @@ type fleet struct {
 	lost   int                      // how often such word may have been missed
 	speeds map[labmesh.WorkerID]float64
 	usable []suite.Worker
-	busy   map[labmesh.WorkerID]int // 1 where other tasks have all slots
-	why    string                   // why there is none
+	busy   map[labmesh.WorkerID]int  // 1 where other tasks have all slots
+	frees  map[labmesh.WorkerID]bool // a slot is free, or may be soon: its task has only just begun
+	why    string                    // why there is none
 	asked  time.Time
 	asking bool
 	news   chan census
@@ -126,7 +127,7 @@ func (f *fleet) take(c census) {
 		}
 		f.fits[id] = known
 	}
-	f.usable, f.busy = f.usable[:0], map[labmesh.WorkerID]int{}
+	f.usable, f.busy, f.frees = f.usable[:0], map[labmesh.WorkerID]int{}, map[labmesh.WorkerID]bool{}
 	var reasons []string
 	for _, w := range c.workers {
 		fit, known := f.fits[w.ID]
@@ -136,6 +137,7 @@ func (f *fleet) take(c census) {
 		case known && fit.ok:
 			each := max(req.Slots(w.Slots), 1)
 			slots, free := w.Slots/each, max(w.Slots-f.taken(&w), 0)/each
+			f.frees[w.ID] = free > 0 || slices.ContainsFunc(w.Running, func(t api.WorkerTask) bool { return t.Started.IsZero() || time.Since(t.Started.Time) < othersBusy })
 			if free == 0 {
 				f.busy[w.ID] = 1
 			}

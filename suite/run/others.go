@@ -18,8 +18,9 @@ const (
 	askedMost    = 31
 	othersBegin  = 300 * time.Millisecond // for one that has a slot
 	othersLate   = 2 * time.Second
-	othersLateBy = 2.0             // times what the first collection took
-	othersWanted = 2 * time.Minute // for one that may well have more: it imports what the first one lacks
+	othersLateBy = 2.0              // times what the first collection took
+	othersBusy   = 15 * time.Second // for a slot on one that may run what was skipped
+	othersWanted = 2 * time.Minute  // for one that may well have more: it imports what the first one lacks
 )
 
 // others are the workers that are asked which tests they have, besides the one that said what the suite is: a test may be there where its
@@ -146,6 +147,8 @@ func (o *others) awaited(overhead float64, lacking bool) bool {
 		switch wanted := lacking || o.unlike(id); {
 		case o.begun[id] && wanted:
 			most = othersWanted
+		case lacking && o.fleet.frees[id]:
+			most = othersBusy
 		case o.begun[id], wanted && o.fleet.busy[id] == 0:
 			most = othersLate + time.Duration(othersLateBy*overhead*float64(time.Second))
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/api"
 	"github.com/labmesh/labmesh/internal/must"
 	"github.com/labmesh/labmesh/suite"
 	"github.com/labmesh/labmesh/suite/run"
@@ -247,4 +248,24 @@ func TestATestThatTakesTheOnlyGPUWithItIsNotSkipped(t *testing.T) {
 			t.Errorf("%+v, %q", rep.Counts, said)
 		}
 	})
+}
+
+func TestASkipWaitsForAShortTaskAndNotForALongOne(t *testing.T) {
+	t.Parallel()
+	for age, passed := range map[time.Duration]int{time.Second: 1, time.Hour: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			const id = "test_a.py::test_a"
+			m := newFake("cpu", "gpu")
+			m.also = map[labmesh.WorkerID]string{"cpu": line(id, `,"marked":true`), "gpu": line(id, "")}
+			m.machines = map[labmesh.WorkerID]fakeMachine{
+				"cpu": {skips: map[string]string{id: "no GPU"}},
+				"gpu": {used: 1, queue: 8 * time.Second, running: []api.WorkerTask{{Started: api.Time{Time: time.Now().Add(-age)}}}},
+			}
+			cfg := config(m)
+			cfg.TestFiles = 1
+			if rep := within(t, m, cfg); rep.Counts.Passed != passed {
+				t.Errorf("behind a task of %s: %+v", age, rep.Counts)
+			}
+		})
+	}
 }
