@@ -91,3 +91,12 @@ func TestGoTestsOfAnotherPlatformAreLeftToOthers(t *testing.T) {
 		t.Errorf("%s%+v", c.verdicts(), c.result)
 	}
 }
+
+func TestANamedTestWhoseFileSkipsItselfIsNoErrorOfAChunk(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	tree := map[string]string{"test_a.py": "import pytest; pytest.importorskip('heavy')\ndef test_a(): pass"}
+	if c := runChunk(t, tree, suite.Config{Suite: "s", Framework: suite.Pytest, Paths: ids("test_a.py::test_a"), Share: &suite.Share{Parts: 1}}); !c.outcome.OK {
+		t.Errorf("%s%+v", c.verdicts(), c.outcome)
+	}
+}

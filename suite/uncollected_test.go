@@ -22,6 +22,7 @@ func TestAnErrorOfOneMachineStandsUnlessItLacksSomething(t *testing.T) {
 		"for tests that skip":         {file, noTorch, suite.List{Cases: skips, Has: []string{"torch"}}, 0},
 		"a device":                    {file, "RuntimeError: no driver", suite.List{Cases: runs, Devices: []string{"cuda"}}, 0},
 		"a module that nobody has":    {file, noTorch, suite.List{Cases: runs, Has: []string{"sh"}}, 1},
+		"a test that was named":       {"", "ERROR: not found: t/test_a.py::test_a", suite.List{Cases: runs}, 0},
 		"a fault":                     {file, fault, suite.List{Cases: runs}, 1},
 		"a fault behind a skip":       {file, noTorch, suite.List{Cases: skips, Files: []string{file}}, 1},
 		"in a file that is ignored":   {file, noTorch, suite.List{}, 1},

@@ -58,6 +58,9 @@ const (
 // testsFailed is the exit code of both frameworks that says no more than that tests failed.
 const testsFailed = 1
 
+// badUsage is that of pytest for a test that was named and is not there, among others.
+const badUsage = 4
+
 // session is what is known of one interpreter.
 type session struct {
 	c     *pyChunk
@@ -366,6 +369,8 @@ func (s *session) conclude(exit process.Exit, err error) (more bool) {
 			s.failedOutside("between two tests, or after the last, it ended", how)
 		}
 		return true
+	case s.plan.Share != nil && !s.found.listed && s.c.conf.Suite != "" && exit.Code == badUsage:
+		return false // its collection broke off, and a task that only collects will say why: another worker may do better
 	case s.ended > 0:
 		explained := exit.Code == testsFailed && (s.c.badCases() > s.bad || len(s.found.broken) > 0)
 		if died && !explained {
