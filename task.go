@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -432,6 +433,11 @@ func (t *Task) MayRetry(cause Cause) bool {
 		return cause.Recalled() || t.Lost <= InfraRetriesMax
 	}
 	return t.Failed <= t.Spec.OwnRetries()
+}
+
+// OfSuite reports whether t runs or collects tests for a suite. It need not run again when it is stopped: the suite hands out what is left.
+func (t *Task) OfSuite() bool {
+	return t.Spec.Kind == Test && t.Spec.Labels["suite"] != "" && strings.HasPrefix(string(t.ID), SuiteTaskPrefix)
 }
 
 // Backoff is the wait before the attempt that follows n failed ones.

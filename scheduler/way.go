@@ -45,7 +45,7 @@ func newWay(p *planner) *way {
 			}
 			at[t.Worker] = g
 		}
-		if g != nil && !t.Ahead && t.Slots > 0 && t.Phase != labmesh.Cancelling && (t.Spec.MaxAttempts == 0 || t.Attempt < t.Spec.MaxAttempts) && !justBack(p, t) {
+		if g != nil && !t.Ahead && t.Slots > 0 && t.Phase != labmesh.Cancelling && (t.MayRetry(labmesh.CausePreempted) || t.OfSuite()) && !justBack(p, t) {
 			g.could = append(g.could, t)
 		}
 	}

@@ -189,3 +189,20 @@ func TestOnlyWhatMayMakesWay(t *testing.T) {
 		}
 	})
 }
+
+// It has one attempt, and its suite hands out what is left.
+func TestAChunkOfASuiteMakesWay(t *testing.T) {
+	t.Parallel()
+	m := newMesh()
+	m.join(labmesh.Worker{ID: "w", Slots: 1, Kinds: labmesh.Kinds()})
+	m.apply(labmesh.SubmitTask{ID: "suite-s-1", Spec: &labmesh.Spec{Kind: labmesh.Test, Preemptible: true, MaxAttempts: 1, Labels: map[string]string{"suite": "s"}}})
+	m.step(t)
+	m.submit("urgent", labmesh.Spec{Priority: 5})
+	m.now = m.now.Add(time.Minute)
+	m.hear("w")
+	m.apply(scheduler.Plan(m.input())...)
+	m.stopped()
+	if chunk := m.task("suite-s-1"); !chunk.Phase.Final() || chunk.Cause != labmesh.CausePreempted {
+		t.Errorf("it is %s, for %q", chunk.Phase, chunk.Cause)
+	}
+}

@@ -25,7 +25,7 @@ type Loan struct {
 // End leaves the machine to its owner. Nothing begins any more, and what runs is paused. If the owner still has the machine
 // after patience, it goes back to the mesh. Why is for people; to call End again changes that alone.
 //
-// A benchmark goes back at once: figures with a pause in them say nothing.
+// A benchmark goes back at once: figures with a pause in them say nothing. So do the tests of a suite, which would run out of time.
 func (l *Loan) End(why string, patience time.Duration) {
 	a := l.w.Attempts
 	a.mu.Lock()
@@ -53,7 +53,7 @@ func (l *Loan) End(why string, patience time.Duration) {
 func (l *Loan) leave(r *run) {
 	switch {
 	case l.since.IsZero() || !r.lent():
-	case r.slots == 0 || r.task.Spec.Kind == labmesh.Benchmark:
+	case r.slots == 0 || r.task.Spec.Kind == labmesh.Benchmark || r.task.OfSuite():
 		r.stop(ErrOwner)
 	default:
 		r.clock.pause()

@@ -164,3 +164,19 @@ func TestTheNextLifeKnowsOfPauses(t *testing.T) {
 		stop()
 	})
 }
+
+func TestTestsOfASuiteAreNotPaused(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		desk, chunk := &workertest.Desk{}, task("suite-s-1", time.Hour)
+		chunk.Spec.Kind, chunk.Spec.MaxAttempts, chunk.Spec.Labels = labmesh.Test, 1, map[string]string{"suite": "s"}
+		desk.Put(chunk)
+		w, stop := startConfigured(t, worker.Config{Dir: dir, Slots: 1, Desk: desk, Programs: &programs{}}, &slow{})
+		defer stop()
+		time.Sleep(time.Minute)
+		w.Loan.End(home, 5*time.Minute)
+		time.Sleep(2 * time.Second)
+		want(t, desk, "suite-s-1", false, labmesh.CauseOwner)
+	})
+}

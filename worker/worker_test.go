@@ -65,7 +65,7 @@ func start(t *testing.T, dir string, slots int, desk *workertest.Desk, r worker.
 
 func startConfigured(t *testing.T, cfg worker.Config, r worker.Runner) (*worker.Worker, func()) {
 	t.Helper()
-	cfg.Worker, cfg.Floor, cfg.Runners = "w", 1, map[labmesh.Kind]worker.Runner{labmesh.Custom: r, labmesh.Benchmark: r}
+	cfg.Worker, cfg.Floor, cfg.Runners = "w", 1, map[labmesh.Kind]worker.Runner{labmesh.Custom: r, labmesh.Benchmark: r, labmesh.Test: r}
 	w := must.Get(worker.Open(t.Context(), cfg))(t)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)

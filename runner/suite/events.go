@@ -162,7 +162,7 @@ func (c *chunk) supervise(ctx context.Context, l *launched, path string, w watch
 			over = nil
 			why := context.Cause(ctx)
 			gentle, is := w.(canceller)
-			if !is || !errors.Is(why, worker.ErrCancelled) {
+			if !is || !errors.Is(why, worker.ErrCancelled) && !errors.Is(why, worker.ErrOwner) {
 				l.stop(why)
 				continue
 			}
