@@ -131,6 +131,7 @@ type Worker struct {
 	Kinds      []labmesh.Kind       `json:"kinds"` // the kinds of task it can run
 	Full       labmesh.Capabilities `json:"capabilities"`
 	Tags       map[string]string    `json:"tags"`
+	Resources  map[string]int       `json:"resources,omitempty"` // countable things of its own
 	Registered Time                 `json:"registered"`
 	Tasks      []Task               `json:"tasks"` // that it holds, or held lately
 }

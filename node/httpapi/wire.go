@@ -134,7 +134,7 @@ func workerDetail(w *Worker, tasks []labmesh.Task, who Caller) api.Worker {
 	full.Hardware = orNone(full.Hardware)
 	return api.Worker{
 		WorkerSummary: workerSummary(w, who), Kinds: orNone(w.Kinds), Full: full,
-		Tags: orEmpty(w.Tags), Registered: api.Time{Time: w.Registered}, Tasks: taskRows(tasks),
+		Tags: orEmpty(w.Tags), Resources: w.Resources, Registered: api.Time{Time: w.Registered}, Tasks: taskRows(tasks),
 	}
 }
 
