@@ -78,7 +78,8 @@ func (r rebalance) recall() (orders []Order) {
 		case slices.ContainsFunc(idle, c.relievedBy):
 			why = "another worker is free"
 			if begun := r.q.out.begun(c.worker); c.worker.room(begun, r.now) > begun { // as where it waits for memory, or a GPU
-				c.worker.stuck = r.now.Add(setAside)
+				c.worker.stuckFor = max(2*c.worker.stuckFor, setAside)
+				c.worker.stuck = r.now.Add(c.worker.stuckFor)
 			}
 			at := slices.IndexFunc(idle, c.relievedBy)
 			idle = slices.Delete(idle, at, at+1)

@@ -40,7 +40,7 @@ func (s *skips) offer() {
 			it.hoped |= s.hope(it)
 		case it.at != settled || it.strange || it.Case.Skipped != "" || len(it.Runs) != 1 || !notRun(it.Verdict):
 		case s.q.meet(it.Last().Worker).misses(it):
-			s.set(it)
+			s.q.verdicts.set(it)
 			s.q.backlog.wait(it)
 		case s.q.opts.Together != "":
 			s.move(s.q.backlog.groups[it.group].all...)
@@ -72,7 +72,7 @@ func (s *skips) move(items ...*item) {
 func (s *skips) again(it *item) {
 	it.skipped = append(it.skipped, it.Last())
 	it.tried |= s.q.meet(it.Last().Worker).self
-	s.set(it)
+	s.q.verdicts.set(it)
 	s.q.backlog.wait(it)
 }
 
@@ -131,19 +131,10 @@ func (s *skips) giveUp(c *chunk) bool {
 	items := s.q.backlog.inOrder(func(it *item) bool { return !sure(it) })
 	s.q.backlog.take(items, 0)
 	for _, it := range append(items, c.giveBack(func(*item) bool { return true })...) {
-		s.set(it, it.skipped[len(it.skipped)-1])
+		s.q.verdicts.set(it, it.skipped[len(it.skipped)-1])
 		it.at, it.tried = settled, it.tried|c.worker.self
 		s.open = append(s.open, it)
 	}
 	s.offer()
 	return true
-}
-
-// set replaces the runs of a case.
-func (s *skips) set(it *item, runs ...Run) {
-	counts := &s.q.verdicts.counts
-	counts.add(&it.Result, -1)
-	it.Runs = runs
-	it.Verdict = it.Last().Verdict
-	counts.add(&it.Result, 1)
 }

@@ -118,6 +118,14 @@ func (v *verdicts) arrange(items []*item) {
 	}
 }
 
+// set replaces the runs of a case.
+func (v *verdicts) set(it *item, runs ...Run) {
+	v.counts.add(&it.Result, -1)
+	it.Runs = runs
+	it.Verdict = it.Last().Verdict
+	v.counts.add(&it.Result, 1)
+}
+
 // remove forgets cases.
 func (v *verdicts) remove(which func(*item) bool) {
 	v.items = slices.DeleteFunc(v.items, func(it *item) bool {
@@ -273,7 +281,7 @@ func (v *verdicts) brokeOff(it *item, c *chunk, src Source, end End, first bool,
 	if first && end.Started && end.Cause == labmesh.CauseWorkerLost {
 		it.lost |= c.worker.self
 	}
-	if infra {
+	if infra && !end.Cause.Recalled() {
 		it.losses++
 	}
 	if !(own && (it.hopeless(workers) || end.Cause == labmesh.CauseConfig)) && it.losses <= labmesh.InfraRetriesMax {

@@ -25,10 +25,11 @@ type worker struct {
 	estimate.Machine
 	start    estimate.Start // what a chunk takes besides its cases
 	idleEnds int
-	aside    time.Time // it gets nothing until then
-	freed    time.Time // when the last chunk that ran there ended
-	stuck    time.Time // until then it is thought to have no free slot: a chunk has not begun there
-	deaf     bool      // a large chunk did not take its cases there, as on an old node
+	aside    time.Time     // it gets nothing until then
+	freed    time.Time     // when the last chunk that ran there ended
+	stuck    time.Time     // until then it is thought to have no free slot: a chunk has not begun there
+	stuckFor time.Duration // it doubles each time: else the last tests could go round many such workers for ever
+	deaf     bool          // a large chunk did not take its cases there, as on an old node
 }
 
 // room is how many slots a worker has for the suite, where so many of its chunks run.
@@ -54,11 +55,12 @@ func (w *worker) ended(c *chunk, end End, now time.Time) {
 		w.start.Took(min(max(now.Sub(c.started).Seconds()-c.ran, overheadLeast), overheadMost))
 	}
 	if end.Started {
-		w.freed, w.stuck = now, time.Time{}
+		w.freed, w.stuck, w.stuckFor = now, time.Time{}, 0
 	}
-	w.deaf = w.deaf || c.Large && c.seen == 0 && end.Cause != labmesh.CauseCancelled
+	stopped := end.Cause == labmesh.CauseCancelled || end.Cause.Recalled()
+	w.deaf = w.deaf || c.Large && c.seen == 0 && !stopped
 	switch {
-	case end.Cause == labmesh.CauseCancelled:
+	case stopped:
 	case c.seen > 0 || end.OK || len(end.Absent) > 0:
 		w.idleEnds = 0
 	default:

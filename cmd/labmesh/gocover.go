@@ -118,11 +118,14 @@ func (g *goCovered) percent() *float64 {
 	return &p
 }
 
+// goCovers reports whether Go measures what tests cover.
+func (p *testPlan) goCovers() bool { return p.Framework == suiterun.Go && chunks.CoverOf(p.Args).Asked }
+
 // goCoverage puts together what the chunks of a suite covered, and writes the profile where go test would have. It returns
 // nil where nobody asked.
 func goCoverage(ctx context.Context, a *app, c *client.Client, p testPlan, rep *suiterun.Report) (*goCovered, error) {
 	g := &goCovered{ask: chunks.CoverOf(p.Args)}
-	if p.Framework != suiterun.Go || !g.ask.Asked || rep.Interrupted {
+	if !p.goCovers() || rep.Interrupted {
 		return nil, nil
 	}
 	ran := rep.Ran

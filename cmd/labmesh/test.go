@@ -219,6 +219,10 @@ func suiteConfig(a *app, f *testFlags, p testPlan) (cfg suiterun.Config, err err
 	if cfg.Task, err = task.spec(labmesh.Test, probe, a.lookup); err != nil {
 		return cfg, err
 	}
+	if n := cfg.Task.Requirements.Nodes; n > 1 {
+		return cfg, usagef("--nodes %d: each test of a suite runs on one worker; --shards %[1]d bounds how many run at a time", n)
+	}
+	cfg.Outputs = len(f.artifacts) > 0 || p.covers() || p.goCovers()
 	return cfg, nil
 }
 

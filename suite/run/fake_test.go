@@ -52,12 +52,13 @@ type fakeMesh struct {
 
 // fakeMachine is how a worker is unlike others.
 type fakeMachine struct {
-	hardware []string
-	running  []api.WorkerTask
-	queue    time.Duration     // until it begins to collect
-	used     int               // slots, by other tasks
-	imports  time.Duration     // that it takes longer to collect
-	skips    map[string]string // reasons, by the ids of tests
+	hardware  []string
+	resources map[string]int
+	running   []api.WorkerTask
+	queue     time.Duration     // until it begins to collect
+	used      int               // slots, by other tasks
+	imports   time.Duration     // that it takes longer to collect
+	skips     map[string]string // reasons, by the ids of tests
 }
 
 type fakeTask struct {
@@ -403,7 +404,7 @@ func (m *fakeMesh) Worker(_ context.Context, id labmesh.WorkerID) (api.Worker, e
 		delete(tools, "pytest")
 	}
 	return api.Worker{
-		WorkerSummary: api.WorkerSummary{ID: id, Hostname: "host-" + string(id), Slots: max(m.cores, 1), Status: "active"}, Kinds: labmesh.Kinds(),
+		WorkerSummary: api.WorkerSummary{ID: id, Hostname: "host-" + string(id), Slots: max(m.cores, 1), Status: "active"}, Kinds: labmesh.Kinds(), Resources: m.machines[id].resources,
 		Full: labmesh.Capabilities{CPU: labmesh.CPU{Cores: m.cores}, Hardware: m.machines[id].hardware, Tools: tools, Sandboxes: []labmesh.Sandbox{labmesh.SandboxNoNetwork}},
 	}, nil
 }

@@ -2,6 +2,7 @@ package run
 
 import (
 	"encoding/json"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -56,6 +57,7 @@ func (r *runner) started(t *task, info api.Task) {
 
 func (r *runner) recorded(t *task, tests *api.EventTests) {
 	t.heard = time.Now()
+	t.failed = t.failed || slices.ContainsFunc(tests.Cases, func(c labmesh.TestCase) bool { return c.Verdict.Bad() })
 	src := suite.Source{Task: t.id, Attempt: tests.Attempt, Worker: tests.Worker}
 	if !r.queue.Recorded(t.chunk.ID, src, tests.From, tests.Cases, time.Now()) || tests.Omitted > 0 {
 		t.behind = true // the ledger has them all
@@ -71,9 +73,10 @@ func (r *runner) ended(t *task, info api.Task, message string, cause labmesh.Cau
 		end.Absent, end.MoreAbsent = r.link.absent(t.id)
 	}
 	src := suite.Source{Task: t.id, Attempt: info.Attempts, Worker: labmesh.WorkerID(info.Worker)}
+	end.Void = r.cfg.Outputs && (cause == labmesh.CauseWorkerLost || cause.Recalled()) && !t.failed && t.chunk.Try == 1
 	r.queue.Ended(t.chunk.ID, src, end, time.Now())
 	delete(r.chunks, t.id)
-	if end.Started {
+	if end.Started && !end.Void {
 		s := r.shares[src.Worker]
 		s.Chunks++
 		r.shares[src.Worker] = s

@@ -29,19 +29,6 @@ type fleet struct {
 	news   chan census
 }
 
-// fit is whether a worker can run the suite.
-type fit struct {
-	ok      bool
-	host    string
-	devices []string
-	traits  []string // these, and its platform
-	why     string
-	cores   int
-	// gauged is how fast the machine was when it was measured; 0 when it was not.
-	gauged float64
-	word   int // what had been heard of it when it was asked about, see [fleet.word]
-}
-
 // census is an answer of the mesh about its workers.
 type census struct {
 	workers []api.WorkerSummary
@@ -117,26 +104,21 @@ func (f *fleet) take(c census) {
 	}
 	req := f.link.cfg.spec(chunkConfig{}, "").Requirements
 	for id, full := range c.full {
-		w := labmesh.Worker{ID: id, Slots: full.Slots, Kinds: full.Kinds, Capabilities: full.Full, Tags: full.Tags}
-		why := req.Misfits(labmesh.Test, &w)
-		known := fit{ok: len(why) == 0, host: full.Hostname, cores: full.Full.CPU.Cores, why: strings.Join(why, "; "), word: c.word(id)}
-		known.devices = devices(&full.Full)
-		known.traits = append([]string{full.Full.Platform}, known.devices...)
-		if c := full.Full.Calibration; c != nil {
-			known.gauged = c.Speed
-		}
+		known := fitOf(&full, &req)
+		known.word = c.word(id)
 		f.fits[id] = known
 	}
 	f.usable, f.busy, f.frees = f.usable[:0], map[labmesh.WorkerID]int{}, map[labmesh.WorkerID]bool{}
 	var reasons []string
 	for _, w := range c.workers {
 		fit, known := f.fits[w.ID]
-		switch {
+		switch slots := f.places(&w, &req); {
 		case !takes(w):
 			reasons = append(reasons, fmt.Sprintf("%s is %s", w.Hostname, w.Status))
-		case known && fit.ok:
-			each := max(req.Slots(w.Slots), 1)
-			slots, free := w.Slots/each, max(w.Slots-f.taken(&w), 0)/each
+		case fit.ok && slots == 0:
+			reasons = append(reasons, w.Hostname+": it has too little of a resource")
+		case fit.ok:
+			free := min(slots, max(w.Slots-f.taken(&w), 0)/max(req.Slots(w.Slots), 1))
 			f.frees[w.ID] = free > 0 || slices.ContainsFunc(w.Running, func(t api.WorkerTask) bool { return t.Started.IsZero() || time.Since(t.Started.Time) < othersBusy })
 			if free == 0 {
 				f.busy[w.ID] = 1
@@ -158,6 +140,9 @@ func (f *fleet) take(c census) {
 
 // taken is how many slots of a worker have tasks that are not of the suite.
 func (f *fleet) taken(w *api.WorkerSummary) int {
+	if w.Reason != "" {
+		return w.Slots // its owner has it, or its disk is full
+	}
 	slots := w.SlotsUsed
 	for _, t := range w.Running {
 		if strings.HasPrefix(string(t.ID), api.SuiteTaskPrefix+f.link.cfg.ID) {
@@ -165,17 +150,6 @@ func (f *fleet) taken(w *api.WorkerSummary) int {
 		}
 	}
 	return max(slots, 0)
-}
-
-// devices are those of a machine, by their classes and one by one. A test may need a second GPU, or a newer one.
-func devices(c *labmesh.Capabilities) []string {
-	all := slices.Clone(c.Hardware)
-	for _, d := range c.Devices {
-		if d.Class != labmesh.ClassCPU && d.Answers() {
-			all = append(all, fmt.Sprintf("%s %d %s", d.Class, d.Index, d.Name))
-		}
-	}
-	return all
 }
 
 // kind is the same for workers with the same traits.
@@ -196,7 +170,7 @@ func (f *fleet) waits(chunks map[labmesh.TaskID]*task) string {
 		}
 	}
 	if slices.Sort(hosts); len(hosts) > 0 {
-		return "for other tasks to end on " + strings.Join(slices.Compact(hosts), ", ")
+		return "for a slot on " + strings.Join(slices.Compact(hosts), ", ")
 	}
 	return "for a worker to begin"
 }

@@ -92,6 +92,15 @@ func (l *link) submit(s labmesh.Spec, refused func(error), behind ...labmesh.Tas
 	})
 }
 
+// refused ends a task that the mesh did not take.
+func (l *link) refused(id labmesh.TaskID, cause labmesh.Cause, err error) {
+	end := api.Event{Type: labmesh.TaskEnded, Task: &api.EventTask{Task: api.Task{ID: id, Status: labmesh.Failed}, Error: api.Text(err.Error()), Cause: api.Text(cause)}}
+	select {
+	case l.events <- end:
+	case <-l.work.Done():
+	}
+}
+
 // awaitSubmits returns when none of these is under way.
 func (l *link) awaitSubmits(ids ...labmesh.TaskID) {
 	for _, id := range ids {

@@ -80,7 +80,7 @@ func (c *collector) begin(slots []labmesh.WorkerID, shares []suite.Share, interp
 		s := cfg.spec(conf, fmt.Sprintf("%s, opening %d", cfg.Name, i+1))
 		s.TaskID, s.MaxAttempts = o.id, 1
 		s.Requirements.WorkerID, s.Env = o.worker, c.fleet.env(o.worker, interpreters)
-		c.link.submit(s, func(err error) { c.refused(o, err) })
+		c.link.submit(s, func(err error) { c.link.refused(o.id, labmesh.CauseConfig, err) }) // as by an older node: the suite goes on without it
 	}
 }
 
@@ -93,15 +93,6 @@ func (c *collector) openings() map[labmesh.WorkerID]labmesh.TaskID {
 		}
 	}
 	return by
-}
-
-// refused ends an opening that the mesh did not take, as an older node does not: the suite goes on without it.
-func (c *collector) refused(o *opening, err error) {
-	end := api.Event{Type: labmesh.TaskEnded, Task: &api.EventTask{Task: api.Task{ID: o.id, Status: labmesh.Failed}, Error: api.Text(err.Error()), Cause: api.Text(labmesh.CauseConfig)}}
-	select {
-	case c.link.events <- end:
-	case <-c.link.work.Done():
-	}
 }
 
 // keep puts an event of an opening by until there is a queue, and notes which workers have changed.

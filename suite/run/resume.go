@@ -45,16 +45,25 @@ func (r *runner) settle(ctx context.Context) error {
 	return nil
 }
 
+// notVoid leaves out the records of chunks that broke off before any failure; see [Tests.Outputs].
+const notVoid = `
+QUALIFY bool_or(try > 1 OR verdict IN ('failed', 'error', 'crashed', 'timeout')) OVER (PARTITION BY task_id)
+  OR task_id IN (SELECT task_id FROM distributed_tasks WHERE type = 'test' AND status = 'completed')`
+
 // takeUp gives the queue what earlier attempts of the run have recorded.
 func (r *runner) takeUp() error {
 	if r.cfg.Attempt <= 1 {
 		return nil
 	}
+	only := ""
+	if r.cfg.Outputs {
+		only = notVoid
+	}
 	var reply api.QueryReply
 	err := r.link.again(func() (err error) {
 		reply, err = r.link.rows(r.link.work, fmt.Sprintf(
 			`SELECT task_id, place, attempt, worker_id, framework, file, name, parameters, verdict, seconds, try, message, log_ref, quarantined
-FROM test_results WHERE suite = %s ORDER BY min(time) OVER (PARTITION BY task_id, attempt), task_id, attempt, place`, quote(r.cfg.ID)))
+FROM test_results WHERE suite = %s%s ORDER BY min(time) OVER (PARTITION BY task_id, attempt), task_id, attempt, place`, quote(r.cfg.ID), only))
 		return err
 	})
 	if err != nil {

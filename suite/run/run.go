@@ -52,6 +52,7 @@ type task struct {
 	chunk    *suite.Chunk
 	heard    time.Time // when there was last word of it
 	recalled bool
+	failed   bool // a test of it has
 	behind   bool // records of it are only in the ledger
 	attempt  int
 }
@@ -299,7 +300,10 @@ func (r *runner) start(c *suite.Chunk) {
 	if first := r.byID[1]; first != nil && first != t { // it is the longest, and the collection of Go still has a slot: another is to wait for that
 		behind = append(behind, first.id)
 	}
-	r.link.submit(s, func(err error) { r.link.fail(fmt.Errorf("submit %s: %w", t.id, err)) }, behind...)
+	r.link.submit(s, func(err error) {
+		r.link.fail(fmt.Errorf("submit %s: %w", t.id, err))
+		r.link.refused(t.id, labmesh.CausePreempted, err) // that counts against no test
+	}, behind...)
 }
 
 func sleep(ctx context.Context, d time.Duration) bool {

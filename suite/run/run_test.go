@@ -453,3 +453,27 @@ func TestManyCasesWithRandomNamesAreFoundByTheirPlaces(t *testing.T) {
 		each(t, m, must.Get(run.Run(t.Context(), config(m)))(t), 40)
 	})
 }
+
+func TestWhatALostChunkCoveredIsCoveredAgain(t *testing.T) {
+	t.Parallel()
+	eachWay(t, func(t *testing.T, w way) {
+		m := newFake("w1", "w2")
+		m.collected = lines(100)
+		time.AfterFunc(1500*time.Millisecond, func() {
+			m.mu.Lock()
+			defer m.mu.Unlock()
+			m.dead["w2"] = true
+		})
+		cfg := w.config(m)
+		cfg.Outputs = true
+		rep := within(t, m, cfg)
+		for _, r := range rep.Results {
+			if !slices.ContainsFunc(rep.Ran, func(c run.Ran) bool { return c.Task == r.Last().Task && c.Error == "" }) {
+				t.Fatalf("%s ran in %q, and there are files of %+v", r.Case.ID, r.Last().Task, rep.Ran)
+			}
+		}
+		if rep.Counts.Passed != 100 || slices.ContainsFunc(rep.Ran, func(c run.Ran) bool { return c.Error != "" }) {
+			t.Errorf("%+v in %+v", rep.Counts, rep.Ran)
+		}
+	})
+}

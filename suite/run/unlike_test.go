@@ -269,3 +269,44 @@ func TestASkipWaitsForAShortTaskAndNotForALongOne(t *testing.T) {
 		})
 	}
 }
+
+func TestNoTaskIsMadeForAWorkerThatWouldNeverGetIt(t *testing.T) {
+	t.Parallel()
+	for _, needs := range []labmesh.Requirements{{Where: `hostname == "host-w2"`}, {Resources: map[string]int{"board": 1, "licence": 1}}} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newFake("w1", "w2", "w3")
+			m.collected, m.machines = lines(60), map[labmesh.WorkerID]fakeMachine{"w2": {resources: map[string]int{"board": 1}}}
+			cfg := config(m)
+			cfg.TestFiles, cfg.Task.Requirements = 40, needs
+			each(t, m, within(t, m, cfg), 60)
+			for _, s := range m.specs {
+				if s.Requirements.WorkerID != "w2" {
+					t.Errorf("%+v: %s is for %q", needs, s.TaskID, s.Requirements.WorkerID)
+				}
+			}
+		})
+	}
+}
+
+// refusing takes no chunks.
+type refusing struct{ *fakeMesh }
+
+func (m refusing) Submit(ctx context.Context, s labmesh.Spec) (api.SubmitReply, error) {
+	if strings.Contains(s.Name, "chunk") {
+		return api.SubmitReply{}, labmesh.Refuse(labmesh.Invalid, "the deadline has passed")
+	}
+	return m.fakeMesh.Submit(ctx, s)
+}
+
+func TestAChunkThatIsRefusedIsNotWaitedFor(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := newFake("w1")
+		m.collected = lines(3)
+		cfg := config(m)
+		cfg.Mesh = refusing{m}
+		if rep, err := run.Run(t.Context(), cfg); err == nil || rep.Counts.NotRun != 3 || rep.Took > time.Second {
+			t.Errorf("%+v after %s: %v", rep.Counts, rep.Took, err)
+		}
+	})
+}
