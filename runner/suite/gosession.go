@@ -307,9 +307,7 @@ func (s *goSession) rest(why string, exit process.Exit) {
 	case s.ended > 0 && (!s.clean || s.c.conf.FailFast && s.bad > 0):
 		return // the program died, or stopped at a failure that does not count: they are still to run
 	case s.c.afterOthers() && (s.said.none || s.clean && len(s.order) > 0 || strings.Contains(why, "build constraints exclude all Go files")):
-		for _, id := range slices.Sorted(maps.Values(s.want)) {
-			s.c.leaveAbsent(id) // its file may be for another platform
-		}
+		s.c.leaveAbsent(slices.Collect(maps.Values(s.want))) // their files may be for another platform
 		return
 	case s.clean && s.chooses:
 		v.verdict, v.message = labmesh.TestSkipped, "its package chooses its tests itself, and leaves it out"

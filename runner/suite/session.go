@@ -355,7 +355,7 @@ func (s *session) conclude(exit process.Exit, err error) (more bool) {
 		s.file(s.found.importing, labmesh.TestCrashed, s.fellImporting(how))
 		how += " while it imported " + s.found.importing
 	}
-	for _, id := range s.found.missing {
+	for _, id := range s.c.leave(s.found.missing, s.plan.Places) {
 		s.explainMissing(id)
 	}
 	died := exit.Code != 0 || exit.Signal != 0
@@ -378,10 +378,10 @@ func (s *session) conclude(exit process.Exit, err error) (more bool) {
 		}
 		return false // it ended early because it was told to, as by -x
 	}
+	if s.done && s.ahead == nil { // as where a conftest.py needs what this machine lacks
+		s.c.leave(s.c.open(), s.plan.Places)
+	}
 	for _, id := range s.c.open() {
-		if s.done && s.ahead == nil && s.c.leaves(id, s.plan.Places) { // as where a conftest.py needs what this machine lacks
-			continue
-		}
 		s.say(id, labmesh.TestError, 0, fmt.Sprintf("%s ended without running it: %s\n%s", s.c.conf.Framework, how, s.c.lastWords()))
 	}
 	return false
@@ -408,46 +408,6 @@ func (s *session) file(file string, v labmesh.TestVerdict, message string) {
 		if of, _, _ := strings.Cut(id, "::"); of == file {
 			s.say(id, v, 0, message)
 		}
-	}
-}
-
-// explainMissing gives a verdict to a case that was not found.
-func (s *session) explainMissing(id string) {
-	if s.c.leaves(id, s.plan.Places) {
-		return
-	}
-	within := func(at string) bool {
-		return id == at || strings.HasPrefix(id, at+"::") || strings.HasPrefix(id, at+"/")
-	} // a class, a file or a directory
-	for at, why := range s.found.skipped {
-		if within(at) {
-			s.say(id, labmesh.TestSkipped, 0, why)
-			return
-		}
-	}
-	for at, why := range s.found.broken {
-		if within(at) {
-			s.say(id, labmesh.TestError, 0, "it could not be collected: "+why)
-			return
-		}
-	}
-	s.say(id, labmesh.TestError, 0, "there is no such test here now: it was collected, but is not found any more: are its parameters the same on every machine and in every run? --shards 1 on one --worker runs all in the interpreter that collects them")
-}
-
-// leaves leaves a case that is not here to others, unless it has come back from them with its place. It reports whether it did.
-func (c *pyChunk) leaves(id string, placed places) bool {
-	if _, last := placed[id]; last || c.conf.Suite == "" {
-		return false
-	}
-	c.leaveAbsent(id)
-	return true
-}
-
-// leaveAbsent leaves a case without a verdict to whoever runs the suite, and knows where it was collected.
-func (c *chunk) leaveAbsent(id string) {
-	if !c.ended[id] && slices.Contains(c.conf.Cases, id) {
-		c.absent = append(c.absent, id)
-		c.conf.Cases = slices.DeleteFunc(c.conf.Cases, func(other string) bool { return other == id })
 	}
 }
 
