@@ -39,6 +39,7 @@ const uncollectedBytesMax = labmesh.ResultBytesMax / 8
 // What a suite prints while it runs.
 const (
 	progressLeast = 200 * time.Millisecond // between two lines of how far it is
+	waitingEvery  = 10 * time.Second       // it says again why it waits: the log of a build server shows only some lines
 	progressLines = 200                    // of them in the time that it has taken, at most: a long suite says less often how far it is
 )
 
@@ -144,6 +145,7 @@ type log struct {
 	began time.Time
 	last  time.Time // of a progress
 	text  string
+	said  time.Time // when that was written
 	named int
 }
 
@@ -158,8 +160,9 @@ func (l *log) show(p run.Progress) {
 		return
 	}
 	l.last = now
-	if text, err := json.Marshal(p); err == nil && string(text) != l.text {
-		l.text = string(text)
+	again := p.Waiting != "" && now.Sub(l.said) >= waitingEvery
+	if text, err := json.Marshal(p); err == nil && (string(text) != l.text || again) {
+		l.text, l.said = string(text), now
 		l.out.Write(output.Stdout, append(text, '\n'))
 	}
 }
