@@ -239,3 +239,29 @@ func TestOneShardIsOneInterpreter(t *testing.T) {
 		t.Errorf("%+v in %d chunks", rep.Counts, rep.Chunks)
 	}
 }
+
+// TestASuiteEndsAlikeWhicheverMachineHasTheDevice: the id of a worker stands for that.
+func TestASuiteEndsAlikeWhicheverMachineHasTheDevice(t *testing.T) {
+	t.Parallel()
+	pythonFor(t, "pytest")
+	n, dir := start(t, lab.Config{Nodes: 2, Slots: 1}).Nodes[0], t.TempDir()
+	for name, text := range map[string]string{
+		"test_mark.py":   "@pytest.mark.skipif(not here, reason='no device')",
+		"test_skip.py":   "if not here: pytest.skip('no device', allow_module_level=True)",
+		"test_import.py": "if not here: raise ImportError('no driver')",
+	} {
+		text = "import os, pytest\nhere = os.environ['LABMESH_WORKER_ID'] == os.environ['DEVICE']\n" + text + "\ndef test_bad(): assert 0\ndef test_good(): pass\n"
+		must.Do(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+	}
+	workers := must.Get(n.Client().Workers(t.Context()))(t)
+	for _, w := range workers { // it waits until that one has found pytest
+		suiteRun(t, n, dir, 1, "--env", "DEVICE="+string(w.ID), "--worker", string(w.ID))
+	}
+	for _, w := range workers {
+		for flag, total := range map[string]int{"--retry-failed=1": 6, "--last-failed": 3} {
+			if got := suiteRun(t, n, dir, 1, "--env", "DEVICE="+string(w.ID), flag).Counts; got.Total != total || got.Failed != 3 || got.Passed != total-3 {
+				t.Errorf("%s, with the device on %s: %+v", flag, w.ID, got)
+			}
+		}
+	}
+}
