@@ -128,12 +128,22 @@ func (f *fleet) take(c census) {
 			reasons = append(reasons, w.Hostname+": "+fit.why)
 		}
 	}
+	f.hope()
 	f.why = ""
 	if len(f.usable) == 0 {
 		slices.Sort(reasons)
 		f.why = "no worker fits"
 		if len(reasons) > 0 {
 			f.why += " (" + strings.Join(slices.Compact(reasons), "; ") + ")"
+		}
+	}
+}
+
+// hope counts on one slot of each worker where tasks come and go, if none is free anywhere: tests are to wait there.
+func (f *fleet) hope() {
+	for i, w := range f.usable {
+		if len(f.busy) == len(f.usable) && f.frees[w.ID] {
+			f.usable[i].Taken--
 		}
 	}
 }

@@ -310,3 +310,15 @@ func TestAChunkThatIsRefusedIsNotWaitedFor(t *testing.T) {
 		}
 	})
 }
+
+func TestOnAFullMeshTestsWaitWhereTasksComeAndGo(t *testing.T) {
+	t.Parallel()
+	eachWay(t, func(t *testing.T, w way) {
+		t.Helper()
+		m := newFake("trains", "turns")
+		m.collected, m.full = lines(6), map[labmesh.WorkerID]bool{"trains": true}
+		m.busy["trains"] <- struct{}{}
+		m.machines = map[labmesh.WorkerID]fakeMachine{"trains": {used: 1}, "turns": {used: 1, running: []api.WorkerTask{{ID: "short"}}}}
+		each(t, m, within(t, m, w.config(m)), 6)
+	})
+}
