@@ -75,15 +75,14 @@ type fakeTask struct {
 
 // linger waits for a while for more than the first n cases, and reports whether there is more.
 func (m *fakeMesh) linger(t *fakeTask, n int) bool {
-	for end := time.Now().Add(2 * time.Second); t.waits; time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(2 * time.Second); ; time.Sleep(5 * time.Millisecond) {
 		m.mu.Lock()
-		more, over := len(t.cases) > n, t.over
+		more, over := t.waits && len(t.cases) > n, t.over || !t.waits
 		m.mu.Unlock()
 		if more || over || time.Now().After(end) {
 			return more
 		}
 	}
-	return false
 }
 
 func newFake(workers ...labmesh.WorkerID) *fakeMesh {
