@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	_ "github.com/labmesh/labmesh/internal/onecore"
 	"github.com/labmesh/labmesh/output"
 	"github.com/labmesh/labmesh/suite/run"
 )
