@@ -1,7 +1,11 @@
 """The end of an interpreter: it waits for its threads, and then runs its exit handlers, which may clean up or fail the suite."""
 import atexit
 import sys
-from _signal import SIGALRM, alarm, signal  # type: ignore[import-not-found]  # a suite may have a module called signal
+from _signal import (  # type: ignore[import-not-found]  # a suite may have a module called signal
+    SIGALRM,
+    alarm,
+    signal,
+)
 
 TYPE_CHECKING = False  # unittest starts sooner without typing
 if TYPE_CHECKING:
