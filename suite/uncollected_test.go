@@ -23,11 +23,12 @@ func TestAnErrorOfOneMachineStandsUnlessItLacksSomething(t *testing.T) {
 		"a device":                    {file, "RuntimeError: no driver", suite.List{Cases: runs, Devices: []string{"cuda"}}, 0},
 		"a module that nobody has":    {file, noTorch, suite.List{Cases: runs, Has: []string{"sh"}}, 1},
 		"a test that was named":       {"", "ERROR: not found: t/test_a.py::test_a", suite.List{Cases: runs}, 0},
+		"a fault beside a GPU":        {file, fault, suite.List{Cases: runs, Devices: []string{"cuda"}}, 1},
 		"a fault":                     {file, fault, suite.List{Cases: runs}, 1},
 		"a fault behind a skip":       {file, noTorch, suite.List{Cases: skips, Files: []string{file}}, 1},
 		"in a file that is ignored":   {file, noTorch, suite.List{}, 1},
 		"on both":                     {file, noTorch, suite.List{Files: []string{file}, Errors: []suite.CollectError{{File: file, Message: fault}}}, 1},
-		"above another Go package":    {"./a", "undefined: x", suite.List{Cases: []suite.Case{{File: "./a/b"}}, Devices: []string{"cuda"}}, 1},
+		"above another Go package":    {"./a", "build constraints exclude all Go files", suite.List{Cases: []suite.Case{{File: "./a/b"}}, Devices: []string{"cuda"}}, 1},
 	} {
 		one := suite.List{By: "one", Has: []string{"sh"}, Errors: []suite.CollectError{{File: c.at, Message: c.message}}}
 		for _, lists := range [][]suite.List{{one, c.other}, {c.other, one}} {
