@@ -72,7 +72,7 @@ func WholeFile(id string) string {
 const RootVariable = "MESH_TEST_ROOT"
 
 // OthersVariable, in the env of a task with Go tests, says that another worker has collected the suite: that one builds the packages without
-// tests, and gets back the tests that are not here.
+// tests, and gets back the tests that are not here. Of a command it says that another worker is to try one that cannot start here.
 const OthersVariable = "MESH_TEST_OTHERS"
 
 // Share is a part of a suite that follows from the ids of its cases alone: in part

@@ -38,6 +38,9 @@ func (m chunkMachine) Compiled() *suite.Compiled { return &m.t.compiled }
 // Turns knows the programs of suites that run here.
 func (m chunkMachine) Turns() *suite.Turns { return &m.t.turns }
 
+// NoProgram reports whether a program could not be launched since it is not here, or cannot run here.
+func (chunkMachine) NoProgram(err error) bool { return fault(err).Cause == labmesh.CauseProgram }
+
 // Python finds an interpreter.
 func (m chunkMachine) Python(ctx context.Context, pytest bool) (string, error) {
 	if !pytest {

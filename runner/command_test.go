@@ -1,11 +1,14 @@
 package runner_test
 
 import (
+	"encoding/json"
 	"fmt"
+	"math"
 	"strings"
 	"testing"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/must"
 	"github.com/labmesh/labmesh/runner/suite"
 )
 
@@ -22,7 +25,7 @@ func TestCommandWithJUnit(t *testing.T) {
 		"a report": {`echo "<testsuites><testsuite file='$2'><testcase name='ok'/></testsuite><testsuite file='$3'><testcase name='bad' classname='C'><failure message='as asked'/></testcase></testsuite></testsuites>" >$1; exit 1`,
 			"a.x b.x", "a.x::ok passed\nb.x::C::bad failed\n", "as asked", false},
 		"all good":                     {`echo "<testsuite><testcase name='ok'/></testsuite>" >$1`, "a.x", "a.x::ok passed\n", "", true},
-		"no report":                    {`echo some words; echo more >&2; exit 3`, "a.x b.x", "a.x:: error\nb.x:: error\n", "exit code 3 and wrote no report to ", false},
+		"no report":                    {`echo some words; echo more >&2; exit 3`, "a.x b.x", "a.x:: error\nb.x:: error\n", "exit code 3 and wrote no report: put {junit}", false},
 		"no report, last words":        {`echo some words; echo more >&2`, "a.x", "a.x:: error\n", "some words\n\nmore", false},
 		"killed":                       {`kill -SEGV $$`, "a.x", "a.x:: crashed\n", "SIGSEGV", false},
 		"a report cut off":             {`echo "<testsuite><testcase name='ok' file='a.x'/><testcase" >$1`, "a.x b.x", "a.x::ok passed\nb.x:: error\n", "cut off or damaged after 1 test cases", false},
@@ -82,5 +85,34 @@ func TestCommandInAShellAndMissing(t *testing.T) {
 	got = b.run(t, b.attempt(t, nil, suite.Config{Framework: suite.Command, Command: []string{"no-such-tool", "{junit}"}}))
 	if got.outcome.Cause != labmesh.CauseProgram || !strings.Contains(got.outcome.Error, "no-such-tool") {
 		t.Errorf("%+v", got.outcome)
+	}
+}
+
+func TestACommandThatCannotStart(t *testing.T) {
+	t.Parallel()
+	b := newBed(t)
+	files := map[string]string{"good": "#!/bin/sh\necho \"<testsuite><testcase name='c'/></testsuite>\" >$1\n", "env": "#!/usr/bin/env no-such-tool\n", "loader": "#!/no/such\n"}
+	for _, first := range []string{"env", "loader"} {
+		conf := suite.Config{Suite: "s", Framework: suite.Command, Command: []string{"{file}", "{junit}"}, Files: []string{first, "good"}}
+		if got := b.run(t, b.attempt(t, files, conf)); got.verdicts() != first+":: error\ngood::c passed\n" {
+			t.Errorf("%s on the only worker: %s%+v", first, got.verdicts(), got.outcome)
+		}
+		a := b.attempt(t, files, conf)
+		a.Task.Spec.Env = map[string]string{labmesh.OthersVariable: "1"}
+		if got := b.run(t, a); got.verdicts() != "" || got.outcome.Cause != labmesh.CauseProgram {
+			t.Errorf("%s among others: %s%+v", first, got.verdicts(), got.outcome)
+		}
+	}
+}
+
+func TestACommandTellsWhatItsFilesTook(t *testing.T) {
+	t.Parallel()
+	b := newBed(t)
+	const script = `echo "<testsuite><testcase name='c' file='a' time='57'/><testcase name='c' file='b' time='19'/></testsuite>" >{junit}`
+	got := b.run(t, b.attempt(t, nil, suite.Config{Framework: suite.Command, Command: []string{"sh", "-c", script}, Files: []string{"a", "b"}}))
+	var result struct{ Starts map[string]float64 }
+	must.Do(t, json.Unmarshal(got.outcome.Result, &result))
+	if took := result.Starts; math.Round(took["a"]/took["b"]) != 3 || took["a"] >= 57 {
+		t.Errorf("%v, want the time by the clock in parts of 3 to 1", took)
 	}
 }

@@ -50,6 +50,8 @@ func (r *replayed) Launch(context.Context, worker.Attempt, worker.Program) (proc
 	return e, nil
 }
 
+func (*replayed) NoProgram(error) bool { return false }
+
 func (r *replayed) Python(context.Context, bool) (string, error) { return r.py, nil }
 
 func (r *replayed) Compiled() *suite.Compiled { return new(suite.Compiled) }

@@ -23,6 +23,8 @@ import (
 type Machine interface {
 	// Launch runs p for a, in a's work directory, and waits for it.
 	Launch(ctx context.Context, a worker.Attempt, p worker.Program) (process.Exit, error)
+	// NoProgram reports whether an error of Launch says that the program is not here, or cannot run here.
+	NoProgram(err error) bool
 	// Python is a Python interpreter, with pytest if that is asked for.
 	Python(ctx context.Context, pytest bool) (string, error)
 	// Compiled is what chunks leave to one another; always the same.
@@ -49,6 +51,8 @@ type chunk struct {
 	a    worker.Attempt
 	conf Config
 	dir  workDir
+
+	amongOthers bool // other workers do what this one cannot
 
 	label      string // of the framework, in test cases
 	quarantine map[string]bool
@@ -90,6 +94,7 @@ func newChunk(m Machine, a worker.Attempt, conf Config) (*chunk, error) {
 	for _, id := range conf.Quarantine {
 		c.quarantine[id] = true
 	}
+	c.amongOthers = conf.Suite != "" && a.Task.Spec.Env[labmesh.OthersVariable] != ""
 	c.conf.Cases = unique(conf.Cases)
 	if (c.conf.Collect || c.conf.Share != nil) && len(c.conf.Paths) == 0 {
 		c.conf.Paths = []string{"."}
@@ -164,6 +169,9 @@ func (c *chunk) record(v verdict) {
 	t := labmesh.TestCase{Suite: c.conf.Suite, Framework: c.label, File: clipName(v.file), Name: clipName(v.name), Params: clipName(v.params),
 		Verdict: v.verdict, Seconds: max(v.seconds, 0), Try: max(c.conf.Try, 1), Message: c.message(v.message), Log: v.log}
 	t.Quarantined = v.pardoned || v.id != "" && c.quarantine[v.id] || v.file != "" && c.quarantine[v.file] || c.quarantine[v.file+"::"+v.name]
+	if top, _, sub := strings.Cut(v.name, "/"); sub && c.conf.Framework == Go && c.quarantine[v.file+"::"+top] {
+		t.Quarantined = true
+	}
 	c.counts[v.verdict]++
 	if v.verdict.Bad() && !t.Quarantined {
 		c.bad++

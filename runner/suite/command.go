@@ -35,14 +35,15 @@ const (
 // commandRun is one run of the command of a chunk.
 type commandRun struct {
 	*chunk
-	files  []string
-	report string
-	kept   string            // the name that the report is kept by
-	name   string            // of the program
-	from   [2]int64          // where its output begins in the log, of stdout and stderr
-	late   string            // why it was ended, "" where it was not
-	bad    int               // verdicts before it
-	names  map[[2]string]int // how many cases had one, by file and name
+	files   []string
+	report  string
+	kept    string             // the name that the report is kept by
+	name    string             // of the program
+	from    [2]int64           // where its output begins in the log, of stdout and stderr
+	late    string             // why it was ended, "" where it was not
+	bad     int                // verdicts before it
+	names   map[[2]string]int  // how many cases had one, by file and name
+	seconds map[string]float64 // that its cases took, by file
 }
 
 // command runs a chunk of a suite of any program that writes JUnit XML.
@@ -65,7 +66,7 @@ func (c *chunk) command(ctx context.Context) (labmesh.Outcome, error) {
 // commandOn runs the command on some of the chunk's files, with a report of this name.
 func (c *chunk) commandOn(ctx context.Context, files []string, report string) (labmesh.Outcome, error) {
 	for name := report; ; name = "again-" + name {
-		r := commandRun{chunk: c, names: map[[2]string]int{}, files: files, report: c.file(name), kept: report, bad: c.badCases()}
+		r := commandRun{chunk: c, names: map[[2]string]int{}, seconds: map[string]float64{}, files: files, report: c.file(name), kept: report, bad: c.badCases()}
 		if !c.await(ctx, name, nil) {
 			return r.unfinished(ctx), nil
 		}
@@ -101,8 +102,16 @@ func (c *commandRun) run(ctx context.Context) (labmesh.Outcome, error) {
 	}
 	args := expand(c.conf.Command, c.files, c.report)
 	c.name = args[0]
+	began := time.Now()
 	exit, err := c.within(ctx, caseTimeout(&c.conf)*time.Duration(max(len(c.files), 1)), worker.Program{Name: args[0], Args: args[1:]})
-	if err != nil {
+	switch why := c.notBegun(exit, err); {
+	case why != "" && c.amongOthers && c.verdicts() == 0:
+		c.halted = true
+		return labmesh.Outcome{Cause: labmesh.CauseProgram, Error: why}, nil
+	case why != "" && (err == nil || c.conf.Suite != "" && c.name != c.conf.Command[0]): // the next file may be a program that runs
+		c.blame(verdict{verdict: labmesh.TestError, message: why}, nil)
+		return c.outcome(ctx), nil
+	case err != nil:
 		return labmesh.Outcome{}, err
 	}
 	if _, _, stopped := worker.Stopped(ctx); stopped && exit.Stopped {
@@ -112,8 +121,26 @@ func (c *commandRun) run(ctx context.Context) (labmesh.Outcome, error) {
 		return c.unfinished(ctx), nil
 	}
 	seen, err := c.readReport()
-	c.judge(exit, seen, err)
+	if c.judge(exit, seen, err); err == nil {
+		c.took(time.Since(began).Seconds())
+	}
 	return c.outcome(ctx), nil
+}
+
+// notBegun is why the command, or a program that it calls, could not start; "" where it did.
+func (c *commandRun) notBegun(exit process.Exit, err error) string {
+	const cannotRun, notFound = 126, 127 // exit codes of shells, and of the loader
+	if err != nil && c.m.NoProgram(err) {
+		return err.Error()
+	}
+	if report, none := os.Lstat(c.report); err != nil || exit.Code != cannotRun && exit.Code != notFound || none == nil && (report.Size() > 0 || report.IsDir()) {
+		return ""
+	}
+	reason := cannotStart.FindString(c.lastWords())
+	if reason == "" {
+		return ""
+	}
+	return fmt.Sprintf("%s\n%s ended with %s; its last words:\n%s", reason, c.name, ending(exit, nil), c.lastWords())
 }
 
 // portWasTaken reports whether the run failed for a port that another program of the suite may have had.
@@ -239,6 +266,7 @@ func (c *commandRun) readReport() (seen map[string]bool, err error) {
 		v.name = c.numbered(v.file, v.name)
 		v.log = log
 		seen[v.file] = true
+		c.seconds[v.file] += min(max(v.seconds, 0), silentMax.Seconds())
 		c.record(v)
 	})
 }
@@ -300,7 +328,7 @@ func (c *commandRun) judge(exit process.Exit, seen map[string]bool, err error) {
 	case exit.Signal != 0:
 		v.verdict, v.message = labmesh.TestCrashed, fmt.Sprintf("%s crashed: %s\n%s", c.name, how, c.lastWords())
 	case errors.Is(err, fs.ErrNotExist):
-		v.message = fmt.Sprintf("%s ended with %s and wrote no report to %s: put %s where it takes the path for JUnit XML, or for a directory of such files; its last words:\n%s", c.name, how, c.report, junitHere, c.lastWords())
+		v.message = fmt.Sprintf("%s ended with %s and wrote no report: put %s where it takes the path for JUnit XML, or for a directory of such files; its last words:\n%s", c.name, how, junitHere, c.lastWords())
 	case err != nil:
 		v.message = fmt.Sprintf("the JUnit report of %s cannot be read whole: %v\nit ended with %s; its last words:\n%s", c.name, err, how, c.lastWords())
 	case exit.Code != 0 && c.badCases() == c.bad:
@@ -308,6 +336,11 @@ func (c *commandRun) judge(exit process.Exit, seen map[string]bool, err error) {
 	default:
 		return
 	}
+	c.blame(v, seen)
+}
+
+// blame gives a verdict to the files of which no test was seen, or else to the program.
+func (c *commandRun) blame(v verdict, seen map[string]bool) {
 	told := false
 	for _, f := range c.files {
 		if !seen[f] {

@@ -10,6 +10,9 @@ import (
 	"github.com/labmesh/labmesh/output"
 )
 
+// cannotStart is the line in which a shell, env or the loader says why a program does not start.
+var cannotStart = regexp.MustCompile(`.*(not found|No such file or directory|Permission denied|Exec format error).*`)
+
 // lastWords is the end of what this run printed.
 func (c *commandRun) lastWords() string {
 	return strings.TrimSpace(c.printedSince(output.Stdout, c.from[0], 1500) + "\n" + c.printedSince(output.Stderr, c.from[1], 2000))

@@ -113,11 +113,6 @@ func (c *goChunk) goInto(file, home string, args []string) worker.Program {
 	return p
 }
 
-// afterOthers reports whether another worker has collected the suite.
-func (c *goChunk) afterOthers() bool {
-	return c.conf.Suite != "" && c.a.Task.Spec.Env[labmesh.OthersVariable] != ""
-}
-
 // ownCache reports whether Go cannot write to the cache of the user that tasks run as. Then it has a cache of the suite,
 // which the next chunk gets.
 func (c *goChunk) ownCache() bool { return c.a.Task.Spec.Requirements.Sandbox == labmesh.SandboxBubble }

@@ -169,7 +169,7 @@ func (c *goChunk) listGo(ctx context.Context, n int, m *goAsked) (list []collect
 			}
 			list = append(list, one)
 		}
-		if len(list) == before && !c.afterOthers() {
+		if len(list) == before && !c.amongOthers {
 			rest = append(rest, p)
 		}
 	}

@@ -2,6 +2,7 @@ package suite
 
 import (
 	"maps"
+	"os/exec"
 	"slices"
 	"strings"
 )
@@ -18,10 +19,19 @@ type goSaid struct {
 func (s *goSaid) fail(e goEvent) {
 	why := s.text.String()
 	if b := s.builds[e.FailedBuild]; b != nil {
-		why = b.String() + "[build failed]\n" // as Go ends what it says; suite/verdicts.go reads that
+		why = b.String() + withoutC(b.String()) + "[build failed]\n" // as Go ends what it says; suite/verdicts.go reads that
 	}
 	s.failed[e.Package] = why
 	s.text = keepEnds{}
+}
+
+// withoutC explains names that the compiler misses: without a word, Go leaves out the files that it has no C compiler for.
+func withoutC(said string) string {
+	there := func(name string) bool { _, err := exec.LookPath(name); return err == nil }
+	if !strings.Contains(said, " undefined") || there("gcc") || there("clang") {
+		return ""
+	}
+	return "this machine has no C compiler, so Go leaves out files that use cgo\n" // suite/lacks.go reads that
 }
 
 // why is the reason that a package gave for its failure, or the text of one that gave none.

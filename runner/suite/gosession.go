@@ -306,7 +306,7 @@ func (s *goSession) rest(why string, exit process.Exit) {
 	switch {
 	case s.ended > 0 && (!s.clean || s.c.conf.FailFast && s.bad > 0):
 		return // the program died, or stopped at a failure that does not count: they are still to run
-	case s.c.afterOthers() && (s.said.none || s.clean && len(s.order) > 0 || strings.Contains(why, "build constraints exclude all Go files")):
+	case s.c.amongOthers && (s.said.none || s.clean && len(s.order) > 0 || strings.Contains(why, "build constraints exclude all Go files")):
 		s.c.leaveAbsent(slices.Collect(maps.Values(s.want))) // their files may be for another platform
 		return
 	case s.clean && s.chooses:

@@ -9,7 +9,8 @@ import (
 )
 
 // starts are the seconds that tests took together, besides their own: a Go package to be built and linked, and in TestMain; a file or a
-// class of Python to be set up and torn down. Who divides the next run of the suite goes by them.
+// class of Python to be set up and torn down. Of the files of a command they are all their time.
+// Who divides the next run of the suite goes by them.
 type starts map[string]float64
 
 // Which of them a chunk tells.
@@ -26,6 +27,24 @@ func (s starts) hasRoom(name string) bool {
 		size += len(other) + around
 	}
 	return size <= startsBytesMax
+}
+
+// took notes the time of a run: each file has what its tests are said to take, and an equal part of the rest.
+func (c *commandRun) took(seconds float64) {
+	said := 0.0
+	for _, f := range c.files {
+		said += c.seconds[f]
+	}
+	for _, f := range c.files {
+		switch {
+		case !c.starts.hasRoom(f):
+			return
+		case said > seconds: // they ran side by side
+			c.starts[f] = seconds * c.seconds[f] / said
+		default:
+			c.starts[f] = c.seconds[f] + (seconds-said)/float64(len(c.files))
+		}
+	}
 }
 
 // setUp notes what an interpreter took for what its tests share, the longest first.
