@@ -104,7 +104,7 @@ var mayImport = map[string][]string{
 	"labmesh/stats":                {"labmesh"},
 	"labmesh/stdio":                {},
 	"labmesh/store":                {"labmesh"},
-	"labmesh/store/duckdb":         {"labmesh", "labmesh/store", "labmesh/internal/disk"},
+	"labmesh/store/duckdb":         {"labmesh", "labmesh/store", "labmesh/store/ready", "labmesh/internal/disk"},
 	"labmesh/store/memory":         {"labmesh", "labmesh/store"},
 	"labmesh/store/ready":          {"labmesh"},
 	"labmesh/store/storetest":      {"labmesh", "labmesh/store"},

@@ -11,6 +11,7 @@ import (
 	"github.com/labmesh/labmesh/api"
 	"github.com/labmesh/labmesh/client"
 	"github.com/labmesh/labmesh/report"
+	"github.com/labmesh/labmesh/store/ready"
 	"github.com/labmesh/labmesh/suite"
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
@@ -33,7 +34,7 @@ const pastSQL = `WITH mine AS (
     bool_or(r.verdict IN {bad}) AS bad, bool_or(r.verdict NOT IN {bad}) AS good, arg_max(r.verdict, (r.verdict NOT IN ('skipped', 'xfailed'), r.try, r.id)) NOT IN {bad} AS ok
   FROM test_results AS r JOIN distributed_tasks AS t USING (task_id)
   WHERE r.framework = %s AND r.suite <> %s AND r.time < %s::TIMESTAMP AND r.time > %[4]s::TIMESTAMP - INTERVAL 90 DAY AND r.verdict <> 'skipped'
-    AND coalesce(t.labels->>'repository', '') = (SELECT repository FROM mine)%[5]s
+    AND coalesce(t.labels->>'repository', '') = (SELECT repository FROM mine)%[5]s AND r.id NOT IN ` + ready.Moved + `
   GROUP BY r.file, r.name, params, r.suite
 ), placed AS (
   SELECT *, branch = (SELECT branch FROM mine) AS here FROM runs

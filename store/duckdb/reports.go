@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/labmesh/labmesh/store/ready"
 )
 
 // reportView is a ready view over the ledger, for people. Inside the node it sees
@@ -23,7 +25,7 @@ const casesSQL = `again AS (
 	),
 	cases AS (
 		SELECT r.* REPLACE (CASE WHEN id IN (FROM again) THEN 'passed' ELSE verdict END AS verdict), coalesce(t.labels->>'$.repository', max(t.labels->>'$.repository') OVER (PARTITION BY framework, file, r.name, parameters), '') AS repository
-		FROM test_results r LEFT JOIN distributed_tasks t ON t.task_id = r.task_id WHERE verdict <> 'skipped'
+		FROM test_results r LEFT JOIN distributed_tasks t ON t.task_id = r.task_id WHERE verdict <> 'skipped' AND r.id NOT IN ` + ready.Moved + `
 	)`
 
 // reportRuns is how many of the newest runs of a test case a report looks at.

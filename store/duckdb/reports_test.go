@@ -257,3 +257,34 @@ func TestAnOlderLedgerIsBroughtUpToDate(t *testing.T) {
 		must.Do(t, db.Close())
 	}
 }
+
+func TestAFailureThatWentToAnotherWorkerIsNotFlaky(t *testing.T) {
+	t.Parallel()
+	db := open(t, Config{})
+	one := func(name string, try int, v labmesh.TestVerdict) labmesh.TestCase {
+		return labmesh.TestCase{Suite: "s", Framework: "pytest", File: "test_a.py", Name: name, Verdict: v, Try: try}
+	}
+	for i, cases := range [][]labmesh.TestCase{
+		{one("moved", 1, labmesh.TestFailed), one("retried", 1, labmesh.TestFailed), one("skipped", 1, labmesh.TestFailed)},
+		{one("moved", 1, labmesh.TestPassed), one("retried", 2, labmesh.TestPassed), one("skipped", 1, labmesh.TestSkipped)},
+	} {
+		index := uint64(i + 1)
+		tests := &labmesh.Tests{Task: labmesh.TaskID(fmt.Sprint("t", i)), Attempt: 1, Worker: labmesh.WorkerID(fmt.Sprint("w", i)), ID: int64(index) << 20, Cases: cases}
+		must.Do(t, db.Append(t.Context(), index, []labmesh.Event{{Index: index, At: storetest.Epoch, Type: labmesh.TestsRecorded, Tests: tests}}))
+	}
+	from := func(name string, values map[string]string) string {
+		return " FROM (" + must.Get(ready.SQL(name, values))(t) + ")"
+	}
+	run := map[string]string{"run": "s"}
+	for asked, want := range map[string]string{
+		"name FROM flaky_tests":                         `["retried"]`,
+		"name FROM failing_tests":                       `["skipped"]`,
+		"name" + from("test-retried", run):              `["retried"]`,
+		"cases, failed, flaky" + from("test-run", run):  `[3,1,1]`,
+		"cases, failed, flaky" + from("test-runs", nil): `[3,1,1]`,
+	} {
+		if got := rowsOf(t, db, store.Query{SQL: "SELECT " + asked}); got != lines(want) {
+			t.Errorf("%.80s: %s, want %s", asked, got, want)
+		}
+	}
+}

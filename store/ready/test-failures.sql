@@ -3,7 +3,7 @@
 WITH here AS (
   SELECT framework, file, name, parameters, min(id) AS first, max(id) FILTER (verdict IN {bad}) AS id, bool_or(quarantined) AS quarantined,
     arg_max(message, id) FILTER (verdict IN {bad}) AS message, arg_max(verdict, (verdict NOT IN {unproved}, try, id)) AS verdict
-  FROM test_results WHERE coalesce(suite, task_id) = $run GROUP BY framework, file, name, parameters HAVING arg_max(verdict, (verdict NOT IN {unproved}, try, id)) IN {bad}
+  FROM test_results WHERE coalesce(suite, task_id) = $run AND id NOT IN {moved} GROUP BY framework, file, name, parameters HAVING arg_max(verdict, (verdict NOT IN {unproved}, try, id)) IN {bad}
 ), elsewhere AS (
   SELECT task_id FROM distributed_tasks t WHERE type = 'test' AND {repository} <>
     (SELECT {repository} FROM distributed_tasks t WHERE task_id = (SELECT max(task_id) FROM test_results WHERE coalesce(suite, task_id) = $run))
@@ -11,7 +11,7 @@ WITH here AS (
   SELECT h.id AS case_id, coalesce(r.suite, r.task_id) AS run, max(r.id) AS id, min(r.time) AS time, arg_max(r.task_id, r.id) AS task_id,
     bool_or(r.verdict NOT IN {bad}) AS good, bool_or(r.verdict IN {bad}) AS bad, arg_max(r.verdict, (r.verdict NOT IN {unproved}, r.try, r.id)) NOT IN {bad} AS ok
   FROM test_results r JOIN here h ON r.framework = h.framework AND r.file = h.file AND r.name = h.name AND r.parameters IS NOT DISTINCT FROM h.parameters
-  WHERE r.id < h.first AND r.verdict <> 'skipped' AND r.task_id NOT IN (FROM elsewhere) GROUP BY ALL
+  WHERE r.id < h.first AND r.verdict <> 'skipped' AND r.task_id NOT IN (FROM elsewhere) AND r.id NOT IN {moved} GROUP BY ALL
 ), numbered AS (
   SELECT *, row_number() OVER (PARTITION BY case_id ORDER BY id DESC) AS n FROM before QUALIFY n <= 50
 ), judged AS (

@@ -2,7 +2,7 @@
 WITH cases AS (
   SELECT framework, file, name, parameters, arg_max(verdict, (verdict NOT IN {unproved}, try, id)) AS verdict, bool_or(verdict IN {bad}) AS was_bad, bool_or(quarantined) AS quarantined,
     sum(seconds) AS seconds, min(time) AS began, max(time) AS ended, max(id) AS id
-  FROM test_results WHERE coalesce(suite, task_id) = $run GROUP BY framework, file, name, parameters
+  FROM test_results WHERE coalesce(suite, task_id) = $run AND id NOT IN {moved} GROUP BY framework, file, name, parameters
 ), task AS (
   SELECT {suite} AS name, {sha} AS sha, {branch} AS branch FROM distributed_tasks t
   WHERE task_id = (SELECT arg_max(task_id, id) FROM test_results WHERE coalesce(suite, task_id) = $run)

@@ -9,7 +9,7 @@ WITH runs AS (
 ), cases AS (
   SELECT c.run, r.framework, r.file, r.name, r.parameters, arg_max(r.verdict, (r.verdict NOT IN {unproved}, r.try, r.id)) AS verdict, bool_or(r.verdict IN {bad}) AS was_bad,
     bool_or(r.quarantined) AS quarantined, sum(r.seconds) AS seconds, min(r.time) AS began, max(r.time) AS ended
-  FROM test_results r JOIN chosen c ON c.run = coalesce(r.suite, r.task_id) GROUP BY ALL
+  FROM test_results r JOIN chosen c ON c.run = coalesce(r.suite, r.task_id) WHERE r.id NOT IN {moved} GROUP BY ALL
 )
 SELECT c.run, any_value(c.name) AS name, any_value(sha) AS sha, any_value(branch) AS branch, any_value(total) AS total, string_agg(DISTINCT framework, ', ') AS framework,
   count(*) AS cases, count(*) FILTER (verdict IN {bad} AND NOT quarantined) AS failed, count(*) FILTER (verdict IN {bad} AND quarantined) AS quarantined,
