@@ -130,6 +130,8 @@ type Result struct {
 	Verdict labmesh.TestVerdict
 	Runs    []Run // in their order, but for the last one: it gave the verdict
 	Flaky   bool  // it passed, after it had failed
+	// Left are the runs after which it was given to other workers: skips, and failures for what a machine lacks.
+	Left []Run `json:"-"`
 	// Missed is a worker that went away, and might have run a case which is skipped.
 	Missed labmesh.WorkerID `json:"-"`
 }

@@ -27,7 +27,7 @@ var notImported = regexp.MustCompile(`^(ModuleNotFound|Import)Error: `)
 // Faults sorts those of the results that which picks by what they say, in the order of the suite. Failures are one fault where
 // their reasons and the places where they were raised are the same; where a test says why it did not fail, or run, the reason alone counts.
 func Faults(results []Result, which func(*Result) bool) (faults []Fault) {
-	index, around := map[string]int{}, holders(results)
+	index, hold := map[string]int{}, holders(results)
 	for i := range results {
 		r := &results[i]
 		if !which(r) {
@@ -35,7 +35,7 @@ func Faults(results []Result, which func(*Result) bool) (faults []Fault) {
 		}
 		last := r.Last()
 		reason := junit.Reason(last.Message)
-		if reason == "" && around[work(r.Case.File, r.Case.Name, "")] {
+		if reason == "" && hold[work(r.Case.File, r.Case.Name, "")] {
 			continue // what is in it has said why
 		}
 		at := string(r.Verdict) + "\n" + cause(r, reason)
@@ -80,22 +80,17 @@ func Uncollected(errors []CollectError) []Fault {
 
 // holders are the tests of Go that failed because one within them did.
 func holders(results []Result) map[estimate.Work]bool {
-	around := map[estimate.Work]bool{}
+	hold := map[estimate.Work]bool{}
 	for i := range results {
 		r := &results[i]
 		if !r.Verdict.Bad() || r.Last().Framework != "go" {
 			continue
 		}
-		for name := r.Case.Name; ; {
-			at := strings.LastIndexByte(name, '/')
-			if at < 0 {
-				break
-			}
-			name = name[:at]
-			around[work(r.Case.File, name, "")] = true
+		for _, name := range around(r.Case.Name) {
+			hold[work(r.Case.File, name, "")] = true
 		}
 	}
-	return around
+	return hold
 }
 
 func raisedAt(message string) string {

@@ -44,7 +44,7 @@ func New(cases []Case, opts Options) *Queue {
 		opts: opts, out: underway{chunks: map[ChunkID]*chunk{}}, known: map[labmesh.WorkerID]*worker{},
 		times: estimate.NewTimes(usual), start: estimate.Start{Seconds: opts.Start},
 	}
-	q.verdicts = verdicts{opts: &q.opts, byWork: make(map[estimate.Work]*item, len(cases)), called: map[report]string{}, down: map[string]bool{}}
+	q.verdicts = verdicts{opts: &q.opts, byWork: make(map[estimate.Work]*item, len(cases)), called: map[report]string{}, down: map[string]bool{}, subtests: subtests{}}
 	q.lists, q.skips = lists{q: q, tested: map[string]bool{}}, skips{q: q}
 	q.backlog = backlog{together: opts.Together, named: map[string]int{}}
 	for _, c := range cases {
@@ -250,10 +250,13 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 	if mine && it.gauge && tc.Verdict == labmesh.TestPassed {
 		c.worker.Ran(predicted, tc.Seconds)
 	}
+	if mine && q.skips.passOn(it, Run{tc, src}) {
+		return
+	}
 	if q.verdicts.ran(it, Run{tc, src}, mine) {
 		q.backlog.retry(it)
 	}
-	if mine && tc.Verdict == labmesh.TestSkipped {
+	if mine && tc.Verdict != labmesh.TestPassed {
 		q.skips.open = append(q.skips.open, it)
 	}
 }
@@ -327,6 +330,9 @@ func (q *Queue) Ended(id ChunkID, src Source, end End, now time.Time) {
 		q.backlog.retry(q.verdicts.renamed(c, src)...)
 		q.skips.open = append(q.skips.open, c.items...)
 	}
+	if len(c.items) > 0 && c.items[0].Case.Whole {
+		q.backlog.retry(q.verdicts.filesEnded(c, src, end)...)
+	}
 	absent := setOf(end.Absent)
 	first := true
 	for _, it := range c.items {
@@ -338,10 +344,6 @@ func (q *Queue) Ended(id ChunkID, src Source, end End, now time.Time) {
 		case !left:
 		case absent[it.Case.ID], end.MoreAbsent:
 			q.backlog.stray(it)
-		case it.Case.Whole && (end.OK || end.Cause == labmesh.CauseExit):
-			if q.verdicts.wholeEnded(it, c, src, end) {
-				q.backlog.retry(it)
-			}
 		case q.verdicts.brokeOff(it, c, src, end, first, len(q.workers)):
 			first = false
 		case c.Try > 1:

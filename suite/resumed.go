@@ -16,7 +16,7 @@ func (q *Queue) Resumed(src Source, cases []labmesh.TestCase, now time.Time) {
 	for _, tc := range cases {
 		it := q.verdicts.byWork[work(tc.File, tc.Name, tc.Params)]
 		failed = failed || tc.Verdict.Bad() || it != nil && it.Verdict.Bad() // that counts also where nobody has the test any more
-		if it != nil && !it.strange && it.Case.Skipped == "" && it.Verdict == labmesh.TestSkipped && !seen[it] {
+		if it != nil && !it.strange && it.Case.Skipped == "" && tc.Try <= 1 && it.Lacks() && !seen[it] {
 			q.skips.again(it) // it was given to another worker
 		}
 		if it != nil && !it.Case.Whole && (it.at == waiting || it.at == retrying) && !seen[it] {

@@ -13,8 +13,8 @@ import (
 // hopePatience is how long cases that may well skip themselves again wait for a worker that has other tasks.
 const hopePatience = 10 * time.Second
 
-// NoTimeForSkips is why a chunk of such cases is withdrawn. They stay skipped.
-const NoTimeForSkips = "its worker is busy, and its tests have skipped themselves on another"
+// NoTimeForSkips is why a chunk of such cases is withdrawn. Their verdicts stay.
+const NoTimeForSkips = "its worker is busy, and another has tried its tests"
 
 // word is what the reason of a skip may call a module or a program.
 var word = regexp.MustCompile(`\w[\w+-]*`)
@@ -38,10 +38,9 @@ func (s *skips) offer() {
 		switch {
 		case it.Verdict == "" && it.hoped != 0:
 			it.hoped |= s.hope(it)
-		case it.at != settled || it.strange || it.Case.Skipped != "" || len(it.Runs) != 1 || !notRun(it.Verdict):
-		case s.q.meet(it.Last().Worker).misses(it):
-			s.q.verdicts.set(it)
-			s.q.backlog.wait(it)
+		case it.at != settled && it.at != retrying || it.strange || it.Case.Skipped != "" || it.Verdict == labmesh.TestPassed:
+		case len(it.Runs) == 1 && notRun(it.Verdict) && s.q.meet(it.Last().Worker).misses(it):
+			s.reopen(it)
 		case s.q.opts.Together != "":
 			s.move(s.q.backlog.groups[it.group].all...)
 		default:
@@ -50,11 +49,11 @@ func (s *skips) offer() {
 	}
 }
 
-// move gives cases to others if all were skipped, and there is hope for any.
+// move gives cases to others if all were skipped or lacked something, and there is hope for any.
 func (s *skips) move(items ...*item) {
 	var hoped listers
 	for _, it := range slices.Backward(items) {
-		if it.Verdict != labmesh.TestSkipped {
+		if it.at == out || !it.Lacks() {
 			return
 		}
 		hoped |= s.hope(it)
@@ -68,10 +67,50 @@ func (s *skips) move(items ...*item) {
 	}
 }
 
-// again has a case that was skipped wait for another run.
+// passOn gives a case to others whose run has failed for what they may have, and reports that. Such a failure stops no suite.
+func (s *skips) passOn(it *item, r Run) bool {
+	if !r.Verdict.Bad() || s.q.opts.Together != "" || !movable(r) {
+		return false
+	}
+	if len(it.Runs) > 0 {
+		return r.Worker != it.Last().Worker && s.passBack(it)
+	}
+	s.q.verdicts.set(it, r)
+	if it.hoped = s.hope(it); it.hoped == 0 {
+		s.q.verdicts.set(it)
+		return false
+	}
+	s.again(it)
+	return true
+}
+
+// passBack has a retry that lacked something made again, on the worker that came to the test itself.
+func (s *skips) passBack(it *item) bool {
+	able := s.q.meet(it.Last().Worker).self
+	if able == 0 || it.hoped == able || movable(it.Last()) {
+		return false
+	}
+	it.hoped = able
+	s.q.backlog.retry(it)
+	return true
+}
+
+// again has a case wait for another run than those it had.
 func (s *skips) again(it *item) {
-	it.skipped = append(it.skipped, it.Last())
-	it.tried |= s.q.meet(it.Last().Worker).self
+	for _, r := range it.Runs {
+		it.Left, it.tried = append(it.Left, r), it.tried|s.q.meet(r.Worker).self
+	}
+	s.reopen(it)
+}
+
+// reopen takes back the verdict of a case.
+func (s *skips) reopen(it *item) {
+	switch {
+	case it.at == retrying:
+		s.q.backlog.take([]*item{it}, 0)
+	case it.at == settled && it.Bad():
+		s.q.verdicts.lost = max(s.q.verdicts.lost-1, 0)
+	}
 	s.q.verdicts.set(it)
 	s.q.backlog.wait(it)
 }
@@ -87,10 +126,13 @@ func (s *skips) hope(it *item) (hoped listers) {
 }
 
 // may reports whether a worker may run a case which was skipped: it is without the mark that others have on it, or has more than
-// each that skipped it.
+// each that skipped it. Of one that failed it must have what was wanted.
 func (s *skips) may(w *worker, it *item) bool {
-	return w.self&^(it.lacks|it.marks|it.tried) != 0 && !slices.ContainsFunc(slices.Concat(it.skipped, it.Runs), func(r Run) bool {
+	return w.self&^(it.lacks|it.marks|it.tried) != 0 && !slices.ContainsFunc(slices.Concat(it.Left, it.Runs), func(r Run) bool {
 		other := s.q.meet(r.Worker)
+		if r.Verdict.Bad() {
+			return other == w || !w.supplies(&other.machine, wantOf(r))
+		}
 		return other == w || it.marks == 0 && it.lacks&other.self == 0 && !w.exceeds(&other.machine, r.Message)
 	})
 }
@@ -99,6 +141,9 @@ func (s *skips) may(w *worker, it *item) bool {
 // at this very case, the case may be why: that is no skip.
 func (s *skips) final(it *item) Result {
 	r := it.Result
+	if at := slices.IndexFunc(r.Left, func(failed Run) bool { return s.stands(failed, r.Last()) }); at >= 0 {
+		return Result{Case: r.Case, Verdict: r.Left[at].Verdict, Runs: r.Left[at : at+1]}
+	}
 	if r.Verdict != labmesh.TestSkipped || it.strange || it.Case.Skipped != "" {
 		return r
 	}
@@ -116,13 +161,19 @@ func (s *skips) final(it *item) Result {
 	return r
 }
 
+// stands reports whether a run failed, and the last one does not make up for that: it skipped itself for what the first machine has.
+func (s *skips) stands(failed, last Run) bool {
+	return failed.Verdict.Bad() && last.Verdict == labmesh.TestSkipped && !wantOf(failed).build &&
+		s.q.meet(failed.Worker).exceeds(&s.q.meet(last.Worker).machine, last.Message)
+}
+
 // exceeds reports whether a machine has what another lacks: a trait, or a module or program that the reason of a skip names.
 func (m *machine) exceeds(other *machine, reason string) bool {
 	return beyond(m.traits, other.traits) ||
 		slices.ContainsFunc(word.FindAllString(strings.ToLower(reason), -1), func(name string) bool { return m.has[name] && !other.has[name] })
 }
 
-// giveUp leaves the cases of a chunk skipped, and those that wait for its worker, if nothing says that they would run there.
+// giveUp leaves the cases of a chunk as they were, and those that wait for its worker, if nothing says that they would run there.
 func (s *skips) giveUp(c *chunk) bool {
 	sure := func(it *item) bool { return it.hoped&c.worker.self == 0 || it.marks != 0 }
 	if c.Try > 1 || len(c.items) == 0 || slices.ContainsFunc(c.items, sure) {
@@ -131,7 +182,7 @@ func (s *skips) giveUp(c *chunk) bool {
 	items := s.q.backlog.inOrder(func(it *item) bool { return !sure(it) })
 	s.q.backlog.take(items, 0)
 	for _, it := range append(items, c.giveBack(func(*item) bool { return true })...) {
-		s.q.verdicts.set(it, it.skipped[len(it.skipped)-1])
+		s.q.verdicts.set(it, it.Left[len(it.Left)-1])
 		it.at, it.tried = settled, it.tried|c.worker.self
 		s.open = append(s.open, it)
 	}

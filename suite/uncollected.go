@@ -18,7 +18,7 @@ type CollectError struct {
 // How it reads that a machine lacks a module, a library, a file, a device, a platform, or a newer Python or Go.
 var (
 	lack = regexp.MustCompile(`\b(Import|ModuleNotFound|FileNotFound|Syntax)Error:|cannot open shared object|unrecognized arguments|Missing required plugins|` +
-		`ERROR: (not found:|found no collectors)|build constraints exclude|there is no such test in|requires go >=`)
+		`ERROR: (not found:|found no collectors)|there is no such test in|` + goLacks)
 	noDevice = regexp.MustCompile(`(?i)cuda|gpu|nvidia|nvml|rocm|\bmps\b|device|driver`)
 	noModule = regexp.MustCompile(`No module named '(\w+)`)
 )

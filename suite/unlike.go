@@ -10,12 +10,13 @@ import (
 
 // List is what a worker has found as it collected a suite.
 type List struct {
-	By      labmesh.WorkerID
-	Devices []string // its traits but for the platform
-	Cases   []Case
-	Errors  []CollectError
-	Files   []string // that it has imported, or tried to
-	Has     []string // names of the modules and programs of the machine, in small letters
+	By       labmesh.WorkerID
+	Platform string
+	Devices  []string // its traits but for the platform
+	Cases    []Case
+	Errors   []CollectError
+	Files    []string // that it has imported, or tried to
+	Has      []string // names of the modules and programs of the machine, in small letters
 }
 
 // listers is a set of workers whose lists are known. Each has a bit.
@@ -30,14 +31,21 @@ type machine struct {
 	there  listers         // all that take work now
 }
 
+// platform is the first of its traits.
+func (m *machine) platform() string {
+	if len(m.traits) == 0 {
+		return ""
+	}
+	return m.traits[0]
+}
+
 // where is what is known of the workers for one case.
 type where struct {
-	lacks   listers // do not have it
-	marks   listers // have it with a mark that skips it
-	hoped   listers // may run it, after others have skipped it
-	tried   listers // have skipped it, or had no time for it
-	lost    listers // were lost while it was next
-	skipped []Run   // before it was given to others
+	lacks listers // do not have it
+	marks listers // have it with a mark that skips it
+	hoped listers // may run it, after others did not
+	tried listers // have skipped it, or lacked something for it, or had no time
+	lost  listers // were lost while it was next
 }
 
 // can reports whether a case is for a worker: no other that is there would do better.

@@ -21,6 +21,7 @@ const failFast = "a test failed, and --fail-fast was given"
 type item struct {
 	Result
 	where
+	wholeFile
 	number  int // in the order of collection
 	at      place
 	chunk   ChunkID
@@ -37,10 +38,6 @@ type item struct {
 	urged   bool               // it was to come next in its chunk
 	strange bool               // nobody had collected it when its record came
 	late    bool               // the first list did not have it
-	first   labmesh.TaskID     // of a file that is run as one: the task that first ran it to its end
-	// mates are the files that were run at once with it, if a test failed that the report gives to none of them. They are tried
-	// again together, as each alone would not tell whether it was that test's.
-	mates []*item
 }
 
 // again are the cases to be tried again with it, and itself.
@@ -76,7 +73,7 @@ const (
 // try is which try of the case comes next.
 func (it *item) try() int {
 	if it.Case.Whole {
-		return it.strikes + 1
+		return it.tries + 1
 	}
 	return len(it.Runs) + 1
 }
@@ -87,6 +84,7 @@ type verdicts struct {
 	items    []*item // in the order of collection; those first seen in a record at the end
 	byWork   map[estimate.Work]*item
 	called   map[report]string // the names that apart gave
+	subtests subtests
 	counts   Counts
 	failures int             // runs that failed, and those after them
 	lost     int             // cases that failed for good
@@ -150,35 +148,6 @@ func (v *verdicts) of(c *chunk, src Source, tc *labmesh.TestCase) *item {
 	return v.strange(tc)
 }
 
-// report is a test as the report of a command has it.
-type report struct {
-	test estimate.Work
-	task labmesh.TaskID // that ran it first; "" where its file says whose it is
-}
-
-// apart gives a test another name where one of another chunk has its own. Of files that are run as one a report may not say
-// which a test is of; then those of all files may be called the same, and are not tries of one test.
-func (v *verdicts) apart(c *chunk, src Source, tc *labmesh.TestCase) {
-	if len(c.items) == 0 || slices.ContainsFunc(c.items, func(it *item) bool { return !it.Case.Whole }) {
-		return
-	}
-	told := report{test: work(tc.File, tc.Name, tc.Params)}
-	if !slices.ContainsFunc(c.items, func(it *item) bool { return it.Case.File == tc.File }) {
-		told.task = cmp.Or(c.items[0].first, src.Task)
-	}
-	if name, ok := v.called[told]; ok {
-		tc.Name = name
-		return
-	}
-	for name, n := tc.Name, 2; ; n++ {
-		if it := v.byWork[work(tc.File, tc.Name, tc.Params)]; it == nil || it.Case.Whole {
-			break
-		}
-		tc.Name = fmt.Sprintf("%s (%d)", name, n)
-	}
-	v.called[told] = tc.Name
-}
-
 // strange makes a case of a record of one that nobody had collected.
 func (v *verdicts) strange(tc *labmesh.TestCase) *item {
 	c := Case{File: tc.File, Name: tc.Name, Params: tc.Params, ID: caseID(tc), Quarantined: tc.Quarantined}
@@ -213,6 +182,7 @@ func caseID(tc *labmesh.TestCase) string {
 // ran takes a run of a case, and reports whether it is to be tried again. Whether the chunk was to run it is mine: else the case that it belongs to decides.
 func (v *verdicts) ran(it *item, run Run, mine bool) (again bool) {
 	v.counts.add(&it.Result, -1)
+	run.Quarantined = v.subtests.quarantined(run, v.opts.Quarantined) || run.Quarantined
 	if down := sharedDown(run); down != "" && v.down[down] {
 		run = ownPart(run) // alone there is one interpreter, and one such error
 	} else if down != "" {
@@ -264,7 +234,10 @@ func (v *verdicts) settle(it *item) (again bool) {
 // proves reports whether a run says more than one that failed before it. Only a retry can pass for it. A test that skips
 // itself when it is tried again, as one does that finds nothing of what others leave behind, has not passed.
 func proves(r, failed Run) bool {
-	return r.Verdict.Bad() || r.Try > failed.Try && r.Verdict != labmesh.TestSkipped && r.Verdict != labmesh.TestXFailed
+	if r.Verdict.Bad() {
+		return !movable(r) || movable(failed)
+	}
+	return r.Try > failed.Try && r.Verdict != labmesh.TestSkipped && r.Verdict != labmesh.TestXFailed
 }
 
 // brokeOff takes in that a chunk ended before a case did. It settles the case, and reports that, if the case was the next
@@ -299,49 +272,4 @@ func (v *verdicts) brokeOff(it *item, c *chunk, src Source, end End, first bool,
 // as there are: one worker that can run nothing proves nothing.
 func (it *item) hopeless(workers int) bool {
 	return it.strikes >= strikesMax && len(it.struck) >= min(strikesMax, workers) || it.strikes >= strikesMax*strikesMax
-}
-
-// wholeEnded settles a file that was run as one, and reports whether it is to be tried again: its cases have their verdicts.
-// One that yielded none is a case itself.
-func (v *verdicts) wholeEnded(it *item, c *chunk, src Source, end End) (again bool) {
-	bad, unnamed, cases := false, false, 0
-	files := map[string]bool{}
-	for _, one := range c.items {
-		files[one.Case.File] = true
-	}
-	for _, other := range v.items {
-		last := other.Last()
-		if last.Task != src.Task || last.Attempt != src.Attempt || last.Task == "" {
-			continue
-		}
-		if f := other.Case.File; f == it.Case.File || !files[f] { // what names no file of the chunk may be of any
-			bad, unnamed = bad || other.Verdict.Bad(), unnamed || other.Verdict.Bad() && !files[f]
-			cases++
-		}
-	}
-	it.first = cmp.Or(it.first, src.Task)
-	if unnamed && it.mates == nil {
-		for _, one := range c.items {
-			one.mates = c.items
-		}
-	}
-	if cases > 0 || c.Try > 1 && c.seen > 0 {
-		if it.strikes == 0 { // it is no case itself
-			v.remove(func(o *item) bool { return o == it })
-		}
-		it.at = settled
-		it.strikes++ // of a file: its tries
-		if bad && it.strikes <= v.opts.Retries && v.stopped == "" {
-			return true
-		}
-		if bad && v.opts.FailFast {
-			v.stopped = cmp.Or(v.stopped, failFast)
-		}
-		return false
-	}
-	run := Run{labmesh.TestCase{File: it.Case.File, Name: it.Case.Name, Verdict: labmesh.TestPassed, Message: "no result of a test was found in what it wrote", Try: c.Try}, src}
-	if !end.OK && c.seen == 0 { // else the failure was another file's
-		run.Verdict, run.Message = labmesh.TestError, cmp.Or(end.Error, run.Message)
-	}
-	return v.ran(it, run, true)
 }

@@ -48,9 +48,12 @@ type lastRun struct {
 // suiteCase is a test as the ledger has it.
 type suiteCase struct{ file, name, params string }
 
-// of says how a case ended last. It has failed too where its file could not be collected since.
+// of says how a case ended last. It has failed too where its file could not be collected since, or has failed as a whole.
 func (p *past) of(c *suite.Case) (failed, known bool) {
 	last, known := p.last[suiteCase{c.File, c.Name, c.Params}]
+	if file := p.last[suiteCase{file: c.File}]; file.failed && file.at >= last.at {
+		return true, known
+	}
 	for at := path.Clean(c.File); ; at = path.Dir(at) {
 		if p.broken[at] > last.at {
 			return true, known
@@ -162,8 +165,10 @@ GROUP BY r.suite ORDER BY ago`
 FROM test_results AS r JOIN distributed_tasks AS t USING (task_id)
 WHERE r.framework = %s AND r.suite <> %s AND r.time > now()::TIMESTAMP - INTERVAL %d DAY AND coalesce(t.labels->>'repository', '') = %s%s
   AND NOT (r.try > 1 AND r.verdict IN ('skipped', 'xfailed')) -- the failure before it stands
-QUALIFY row_number() OVER (PARTITION BY r.file, r.name, r.parameters ORDER BY r.log_index DESC, r.place DESC) = 1 ORDER BY ALL`
-	pastErrors = `SELECT file, epoch(max(end_time)) FROM (
+QUALIFY row_number() OVER (PARTITION BY r.file, r.name, r.parameters ORDER BY r.log_index DESC, r.place DESC) = 1%s ORDER BY ALL`
+	// newestOfFile leaves out the tests that were not in the last run of their file.
+	newestOfFile = ` AND r.suite = arg_max(r.suite, r.id) OVER (PARTITION BY r.file)`
+	pastErrors   = `SELECT file, epoch(max(end_time)) FROM (
   SELECT unnest(t.result->>'$.not_collected_files[*]') AS file, t.end_time FROM distributed_tasks AS t
   WHERE t.type = 'suite' AND (t.config->>'framework') = %s AND t.end_time > now()::TIMESTAMP - INTERVAL %d DAY AND coalesce(t.labels->>'repository', '') = %s%s)
 WHERE file <> '' GROUP BY file`
@@ -171,9 +176,9 @@ WHERE file <> '' GROUP BY file`
 
 // past asks the ledger how the tests ended when they ran last.
 func (r *runner) past() (p past, err error) {
-	framework := string(r.cfg.Framework)
+	framework, newest := string(r.cfg.Framework), ""
 	if r.cfg.Framework == Command {
-		framework = "junit"
+		framework, newest = "junit", newestOfFile
 	}
 	repository := r.cfg.Task.Labels["repository"]
 	runs, err := r.cfg.Mesh.Query(r.link.work, api.QueryRequest{SQL: fmt.Sprintf(pastRuns, quote(framework), quote(r.cfg.ID), historyDays, quote(repository)), MaxRows: pastRunsMax})
@@ -182,7 +187,7 @@ func (r *runner) past() (p past, err error) {
 	}
 	var only string
 	p.runs, only = nearest(runs.Rows, r.cfg.Task.Labels["branch"], r.cfg.Choice.By)
-	reply, err := r.link.rows(r.link.work, fmt.Sprintf(pastCases, quote(framework), quote(r.cfg.ID), historyDays, quote(repository), only))
+	reply, err := r.link.rows(r.link.work, fmt.Sprintf(pastCases, quote(framework), quote(r.cfg.ID), historyDays, quote(repository), only, newest))
 	if err != nil {
 		return p, err
 	}

@@ -54,14 +54,15 @@ type collector struct {
 	others *others
 
 	opened   []*opening
-	asked    *opening         // which cases there are
-	tells    chan *told       // it
-	missed   []api.Event      // that came of openings while the cases were collected
-	home     labmesh.WorkerID // that has collected them
-	collects labmesh.TaskID   // by which task that did nothing else, if any
-	late     chan *told       // all that the collection found, when it has also built packages without tests; nil where nobody waits for that
-	overhead float64          // seconds that a chunk is thought to take besides its cases
-	waiting  string           // why nothing is collected yet
+	asked    *opening           // which cases there are
+	tells    chan *told         // it
+	missed   []api.Event        // that came of openings while the cases were collected
+	home     labmesh.WorkerID   // that has collected them
+	collects labmesh.TaskID     // by which task that did nothing else, if any
+	late     chan *told         // all that the collection found, when it has also built packages without tests; nil where nobody waits for that
+	builders []labmesh.WorkerID // that were asked to build these after the first could not
+	overhead float64            // seconds that a chunk is thought to take besides its cases
+	waiting  string             // why nothing is collected yet
 }
 
 // collect learns from a worker which cases there are: from one that has begun with its share of them, or
@@ -77,6 +78,8 @@ func (c *collector) collect(ctx context.Context) (list suite.List, err error) {
 	for try := 1; ; try++ {
 		id := c.link.cfg.taskID(fmt.Sprintf("collect-%d", try))
 		switch told, err := c.collectBy(ctx, id); {
+		case ctx.Err() == nil && c.fleet.failed(err):
+			continue
 		case err != nil || ctx.Err() != nil:
 			return list, err
 		case told != nil:
@@ -84,7 +87,7 @@ func (c *collector) collect(ctx context.Context) (list suite.List, err error) {
 		}
 		list, err = c.link.list(id)
 		c.collects, list.By = id, c.home
-		if err == nil || try == collectTries || c.link.work.Err() != nil {
+		if err == nil || try >= collectTries || c.link.work.Err() != nil {
 			return list, err
 		}
 	}
@@ -112,7 +115,7 @@ func (c *collector) collectBy(ctx context.Context, id labmesh.TaskID) (*told, er
 	}
 	for {
 		if !submitted && (alone == nil && !c.collecting() || c.silent()) {
-			if err := c.link.submitCollection(id, ""); err != nil {
+			if err := c.link.submitCollection(id, c.fleet.collector(), true); err != nil {
 				return nil, err
 			}
 			submitted = true
@@ -218,9 +221,14 @@ func (c *collector) collectEnded(t api.TaskDetail) error {
 		if t.Error == "interrupted" {
 			return nil
 		}
-		return fmt.Errorf("somebody cancelled the collection (%s)", t.ID)
+		if labmesh.Cause(t.Cause) == labmesh.CauseCancelled {
+			return fmt.Errorf("somebody cancelled the collection (%s)", t.ID)
+		}
 	}
-	return fmt.Errorf("the tests could not be collected (%s on %s): %s", t.ID, t.Worker, t.Error)
+	if t.Worker == "" {
+		return fmt.Errorf("the suite did not begin: %s", t.Error)
+	}
+	return fmt.Errorf("the tests could not be collected (%s on %s): %w", t.ID, t.Worker, &endError{t})
 }
 
 func readCollected(body io.Reader) (list suite.List, err error) {

@@ -58,6 +58,8 @@ type fakeMachine struct {
 	queue     time.Duration     // until it begins to collect
 	used      int               // slots, by other tasks
 	imports   time.Duration     // that it takes longer to collect
+	lacks     map[string]string // why tests fail, by their ids
+	unable    labmesh.Cause     // by which all its tasks end
 	skips     map[string]string // reasons, by the ids of tests
 }
 
@@ -150,6 +152,7 @@ func (m *fakeMesh) Submit(_ context.Context, s labmesh.Spec) (api.SubmitReply, e
 type fakeConfig struct {
 	Collect bool
 	Cases   []string
+	Files   []string
 	Share   *suite.Share
 	Places  map[string]labmesh.CasePlace
 	Try     int
@@ -159,6 +162,19 @@ func (m *fakeMesh) run(t *fakeTask, s labmesh.Spec) {
 	var c fakeConfig
 	if err := json.Unmarshal(s.Config, &c); err != nil {
 		panic(err)
+	}
+	if w := cmp.Or(s.Requirements.WorkerID, m.workers[0]); m.machines[w].unable != "" {
+		time.Sleep(time.Second)
+		m.mu.Lock()
+		if cause := m.machines[w].unable; cause != labmesh.CauseDependency && cause != labmesh.CauseQueue {
+			t.Worker, t.Started = api.Text(w), api.Time{Time: time.Now()}
+		}
+		m.mu.Unlock()
+		m.end(t, labmesh.Failed, m.machines[w].unable, "it cannot")
+		return
+	}
+	for _, file := range c.Files {
+		c.Cases = append(c.Cases, file+"::test")
 	}
 	if c.Collect {
 		m.mu.Lock()
@@ -229,7 +245,7 @@ func (m *fakeMesh) run(t *fakeTask, s labmesh.Spec) {
 			break
 		}
 		id := t.cases[i]
-		absent := !strings.Contains(m.collected+m.also[w], strconv.Quote(id))
+		absent := c.Files == nil && !strings.Contains(m.collected+m.also[w], strconv.Quote(id))
 		if _, placed := c.Places[id]; m.chance && !placed {
 			absent = true
 		}
@@ -246,6 +262,8 @@ func (m *fakeMesh) run(t *fakeTask, s labmesh.Spec) {
 		reason := m.machines[w].skips[id]
 		if reason != "" {
 			v, took = labmesh.TestSkipped, 0
+		} else if reason = m.machines[w].lacks[id]; reason != "" {
+			v, took = labmesh.TestError, 0
 		}
 		select {
 		case <-time.After(took):

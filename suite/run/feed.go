@@ -57,6 +57,7 @@ func (r *runner) started(t *task, info api.Task) {
 
 func (r *runner) recorded(t *task, tests *api.EventTests) {
 	t.heard = time.Now()
+	r.fleet.able[tests.Worker] = true
 	t.failed = t.failed || slices.ContainsFunc(tests.Cases, func(c labmesh.TestCase) bool { return c.Verdict.Bad() })
 	src := suite.Source{Task: t.id, Attempt: tests.Attempt, Worker: tests.Worker}
 	if !r.queue.Recorded(t.chunk.ID, src, tests.From, tests.Cases, time.Now()) || tests.Omitted > 0 {
@@ -69,11 +70,20 @@ func (r *runner) ended(t *task, info api.Task, message string, cause labmesh.Cau
 	if cause == labmesh.CauseCancelled && !t.recalled {
 		r.queue.Stop("somebody cancelled " + string(t.id))
 	}
+	if end.Started {
+		r.moved = time.Now()
+	} else if r.inVain(cause, t) {
+		r.queue.Stop(message)
+	}
 	if end.Started && (end.OK || cause == labmesh.CauseExit) && r.queue.Left(t.chunk.ID) > 0 {
 		end.Absent, end.MoreAbsent = r.link.absent(t.id)
 	}
 	src := suite.Source{Task: t.id, Attempt: info.Attempts, Worker: labmesh.WorkerID(info.Worker)}
 	end.Void = r.cfg.Outputs && (cause == labmesh.CauseWorkerLost || cause.Recalled()) && !t.failed && t.chunk.Try == 1
+	if r.fleet.unable(t.chunk.Worker, cause, message) {
+		end = suite.End{Cause: labmesh.CausePreempted} // that counts against no test
+		r.queue.SetWorkers(r.fleet.usable)
+	}
 	r.queue.Ended(t.chunk.ID, src, end, time.Now())
 	delete(r.chunks, t.id)
 	if end.Started && !end.Void {

@@ -14,6 +14,7 @@ import (
 type fit struct {
 	ok        bool
 	host      string
+	platform  string
 	devices   []string
 	traits    []string // these, and its platform
 	why       string
@@ -33,7 +34,7 @@ func fitOf(full *api.Worker, req *labmesh.Requirements) fit {
 		why = append(why, e.Lacks(&w)...)
 	}
 	f := fit{ok: len(why) == 0, why: strings.Join(why, "; "), host: full.Hostname, cores: full.Full.CPU.Cores, gpus: full.Full.GPUCount(), resources: full.Resources, devices: devices(&full.Full)}
-	f.traits = append([]string{full.Full.Platform}, f.devices...)
+	f.platform, f.traits = full.Full.Platform, append([]string{full.Full.Platform}, f.devices...)
 	if c := full.Full.Calibration; c != nil {
 		f.gauged = c.Speed
 	}

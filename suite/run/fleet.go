@@ -23,7 +23,9 @@ type fleet struct {
 	usable []suite.Worker
 	busy   map[labmesh.WorkerID]int  // 1 where other tasks have all slots
 	frees  map[labmesh.WorkerID]bool // a slot is free, or may be soon: its task has only just begun
+	able   map[labmesh.WorkerID]bool // true of those that have collected or run tests, false of those that could not begin
 	why    string                    // why there is none
+	fitted time.Time                 // when there last was one
 	asked  time.Time
 	asking bool
 	news   chan census
@@ -129,8 +131,11 @@ func (f *fleet) take(c census) {
 		}
 	}
 	f.hope()
+	f.dropUnable()
 	f.why = ""
-	if len(f.usable) == 0 {
+	if len(f.usable) > 0 {
+		f.fitted = time.Now()
+	} else {
 		slices.Sort(reasons)
 		f.why = "no worker fits"
 		if len(reasons) > 0 {

@@ -35,14 +35,15 @@ UNION ALL SELECT file, name, parameters, m FROM mid`
 const goTests = ` AND name NOT LIKE '%%/%%'
     AND task_id IN (SELECT task_id FROM distributed_tasks WHERE type = 'test' AND coalesce(labels->>'repository', '') = %s)`
 
-// What the Go packages of a repository took before their first test, and its Python files and classes to be set up, as chunks have told.
+// What the Go packages of a repository took before their first test, its Python files and classes to be set up, and the files of a
+// command in all, as chunks have told.
 // It is the lower quartile: the first run on a machine compiles everything, and says little of the next.
 const (
 	packageStart = 1.0 // seconds, where nobody has
 	packageDays  = 30
 	started      = `SELECT s.key, quantile_disc(s.value::DOUBLE, 0.25) FROM distributed_tasks AS t, json_each(t.result, '$.starts') AS s
 WHERE t.type = 'test' AND t.end_time > now()::TIMESTAMP - INTERVAL %d DAY AND t.result::VARCHAR LIKE '%%"starts":{%%'
-  AND coalesce(t.labels->>'repository', '') = %s GROUP BY ALL`
+  AND coalesce(t.labels->>'repository', '') = %s AND (t.result->>'framework') = %s GROUP BY ALL`
 )
 
 // Questions about the newest chunks of a repository that had the same name and ran tests.
@@ -79,7 +80,7 @@ func (l *link) askHistory() func([]suite.Case) history {
 		answer <- h
 	})
 	return func(cases []suite.Case) history {
-		if l.cfg.Framework == Go {
+		if l.cfg.Framework == Go || l.cfg.Framework == Command {
 			return <-answer
 		}
 		h, known := l.readTimes(inFiles(cases)), <-answer
@@ -90,7 +91,7 @@ func (l *link) askHistory() func([]suite.Case) history {
 
 // readStarts looks up what packages, files and classes take besides their tests.
 func (l *link) readStarts() map[string]float64 {
-	sql := fmt.Sprintf(started, packageDays, quote(l.cfg.Task.Labels["repository"]))
+	sql := fmt.Sprintf(started, packageDays, quote(l.cfg.Task.Labels["repository"]), quote(string(l.cfg.Framework)))
 	reply, _ := l.cfg.Mesh.Query(l.work, api.QueryRequest{SQL: sql, MaxRows: api.QueryRowsMax}) // without an answer the run will show it
 	starts := make(map[string]float64, len(reply.Rows))
 	for _, row := range reply.Rows {
@@ -143,7 +144,11 @@ func (r *runner) recall(cases []suite.Case, h history) (start float64) {
 	}
 	starts := estimate.NewTimes(packageStart)
 	for i, c := range cases {
-		if s, ok := h.seconds[estimate.Work{Group: c.File, Name: c.Name, Variant: c.Params}]; ok {
+		s, ok := h.seconds[estimate.Work{Group: c.File, Name: c.Name, Variant: c.Params}]
+		if c.Whole {
+			s, ok = h.starts[c.File]
+		}
+		if ok {
 			cases[i].Seconds = max(s, 1e-4)
 			r.history++
 		}

@@ -189,14 +189,16 @@ func (l *link) list(id labmesh.TaskID) (list suite.List, err error) {
 	return list, nil
 }
 
-// submitCollection submits a task that does nothing but collect, for one worker or for any.
-func (l *link) submitCollection(id labmesh.TaskID, by labmesh.WorkerID) error {
+// submitCollection submits a task that does nothing but collect, for one worker or for any. Builds says that Go is to build the packages without tests.
+func (l *link) submitCollection(id labmesh.TaskID, by labmesh.WorkerID, builds bool) error {
 	conf := chunkConfig{Suite: l.cfg.ID, Framework: l.cfg.Framework, Collect: true, Paths: l.cfg.Paths, Args: slices.Concat(l.cfg.Select, l.cfg.Args), Timeout: l.cfg.CaseTimeout.Seconds()}
 	s := l.cfg.spec(conf, l.cfg.Name+", collection")
 	s.TaskID, s.Artifacts = id, nil // no test runs in it
 	if by != "" {
 		s.MaxAttempts, s.Requirements.WorkerID = 1, by
-		s.Env = l.cfg.afterOthers(s.Env)
+	}
+	if l.cfg.Framework == Go && !builds {
+		s.Env = withOthers(s.Env)
 	}
 	if err := l.again(func() error { _, err := l.cfg.Mesh.Submit(l.work, s); return err }); err != nil {
 		return fmt.Errorf("submit %s: %w", id, err)
@@ -230,7 +232,7 @@ func (l *link) awaitList(id labmesh.TaskID, began func()) (suite.List, error) {
 		case err == nil && t.Status == labmesh.Completed:
 			return l.list(id)
 		case err == nil && t.Status.Final():
-			return suite.List{}, fmt.Errorf("%s: %s", t.Status, t.Error)
+			return suite.List{}, &endError{t}
 		case !sleep(l.work, tickEvery):
 			return suite.List{}, l.work.Err()
 		}

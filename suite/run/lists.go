@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -53,9 +54,7 @@ func (o *others) noteErrors() {
 	}
 	stand = slices.DeleteFunc(stand, everywhere)
 	for _, l := range o.lists {
-		if left := excused[l.By]; len(left) > 0 {
-			o.link.cfg.Note("labmesh: %s leaves %s to other workers: %s", o.fleet.host(l.By), filesOf(left), suite.Uncollected(left[:1])[0].Reason)
-		}
+		o.fleet.noteLeaves(l.By, excused[l.By]...)
 		own := slices.DeleteFunc(slices.Clone(stand), func(e suite.CollectError) bool { return !l.Fails(e.File) })
 		if len(own) > 0 && o.link.cfg.Framework != Go { // there one worker builds what has no tests
 			o.link.cfg.Note("labmesh: %s fails to collect %s, and others do not; --tag or --hardware chooses the workers", o.fleet.host(l.By), filesOf(own))
@@ -76,6 +75,29 @@ func (o *others) noteMissed(results []suite.Result) {
 	}
 }
 
+// noteLeft says which workers lacked something for tests that others ran.
+func (o *others) noteLeft(results []suite.Result) {
+	left := map[labmesh.WorkerID][]suite.CollectError{}
+	for i := range results {
+		r := &results[i]
+		for _, run := range r.Left {
+			if run.Verdict.Bad() && !r.Verdict.Bad() {
+				left[run.Worker] = append(left[run.Worker], suite.CollectError{File: r.Case.ID, Message: run.Message})
+			}
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(left)) {
+		o.fleet.noteLeaves(id, left[id]...)
+	}
+}
+
+// noteLeaves says what a worker leaves to others, and why.
+func (f *fleet) noteLeaves(id labmesh.WorkerID, left ...suite.CollectError) {
+	if len(left) > 0 {
+		f.link.cfg.Note("labmesh: %s leaves %s to other workers: %s", f.host(id), filesOf(left), suite.Uncollected(left[:1])[0].Reason)
+	}
+}
+
 // filesOf says in a few words what could not be collected.
 func filesOf(errors []suite.CollectError) string {
 	first := cmp.Or(errors[0].File, "the suite")
@@ -92,7 +114,7 @@ func (r *runner) merge() {
 			r.queue.Listed(l)
 		}
 	}
-	if r.cfg.FailFast && !r.cfg.CollectOnly && len(r.others.errors()) > 0 {
+	if r.cfg.FailFast && !r.cfg.CollectOnly && len(r.collector.builders) == 0 && len(r.others.errors()) > 0 {
 		r.queue.Stop("not all could be collected, and --fail-fast was given")
 	}
 }
@@ -109,7 +131,8 @@ func (r *runner) over() bool {
 		return false
 	}
 	n := r.queue.Counts()
-	lacking := n.Skipped > 0 || n.Total == 0 || len(r.others.errors()) > 0
+	lacking := n.Skipped > 0 || n.Total == 0 || len(r.others.errors()) > 0 ||
+		n.Bad > 0 && len(r.others.asked) > 0 && slices.ContainsFunc(r.queue.Results(), suite.Result.Lacks)
 	if r.others.awaited(r.collector.overhead, lacking) {
 		return false
 	}

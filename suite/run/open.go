@@ -113,6 +113,7 @@ func (c *collector) keep(ev api.Event) {
 		o.begun = time.Now()
 	case labmesh.TaskEnded:
 		o.mute = true
+		c.fleet.unable(o.worker, labmesh.Cause(ev.Task.Cause), string(ev.Task.Error))
 	}
 }
 

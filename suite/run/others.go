@@ -92,7 +92,7 @@ func (o *others) hear(by labmesh.WorkerID, opening, id labmesh.TaskID) {
 			return
 		}
 	}
-	l := listed{err: o.link.submitCollection(id, by)}
+	l := listed{err: o.link.submitCollection(id, by, false)}
 	if l.err == nil {
 		l.List, l.err = o.link.awaitList(id, begins)
 	}
@@ -105,6 +105,9 @@ func (o *others) take(l listed) bool {
 		return false
 	}
 	delete(o.asked, l.By)
+	if o.fleet.failed(l.err) {
+		return false
+	}
 	if l.err != nil {
 		o.link.cfg.Note("labmesh: %s did not say which tests it has: %v", o.fleet.host(l.By), l.err)
 		return false
@@ -122,7 +125,8 @@ func (o *others) add(l suite.List) {
 		c := &l.Cases[i]
 		c.Home, c.Quarantined = l.By, o.link.cfg.Quarantine.Holds(c.ID, o.link.began)
 	}
-	l.Devices = o.fleet.fits[l.By].devices
+	o.fleet.able[l.By] = true
+	l.Platform, l.Devices = o.fleet.fits[l.By].platform, o.fleet.fits[l.By].devices
 	o.lists = append(o.lists, l)
 }
 

@@ -40,7 +40,8 @@ type runner struct {
 
 	shares  map[labmesh.WorkerID]Share
 	ran     []Ran
-	history int // cases whose time was known before
+	history int       // cases whose time was known before
+	moved   time.Time // when the last chunk ended that had run
 	shown   time.Time
 	told    map[string]bool // cases whose failure was shown
 	seen    int             // how many there were
@@ -50,6 +51,7 @@ type runner struct {
 type task struct {
 	id       labmesh.TaskID
 	chunk    *suite.Chunk
+	handed   time.Time
 	heard    time.Time // when there was last word of it
 	recalled bool
 	failed   bool // a test of it has
@@ -81,7 +83,7 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 			}
 		})
 	}
-	f := &fleet{link: l, fits: map[labmesh.WorkerID]fit{}, heard: map[labmesh.WorkerID]int{}}
+	f := &fleet{link: l, fitted: l.began, fits: map[labmesh.WorkerID]fit{}, heard: map[labmesh.WorkerID]int{}, able: map[labmesh.WorkerID]bool{}}
 	o := &others{link: l, fleet: f, news: make(chan listed), asked: map[labmesh.WorkerID]labmesh.TaskID{}, begun: map[labmesh.WorkerID]bool{}}
 	r := &runner{
 		cfg: &cfg, link: l, fleet: f, others: o, collector: &collector{link: l, fleet: f, others: o, tells: make(chan *told)},
@@ -102,6 +104,7 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 	rep := r.report()
 	r.others.noteErrors()
 	r.others.noteMissed(rep.Results)
+	r.others.noteLeft(rep.Results)
 	rep.Interrupted = ctx.Err() != nil
 	return rep, err
 }
@@ -137,6 +140,7 @@ func (r *runner) all(ctx context.Context) error {
 		Quarantined: func(id string) bool { return r.cfg.Quarantine.Holds(id, r.link.began) },
 	})
 	r.queue.SetWorkers(r.fleet.usable)
+	r.collector.rebuild()
 	r.merge()
 	if r.cfg.CollectOnly {
 		return nil
@@ -240,6 +244,9 @@ func (r *runner) drain() {
 
 // obey does what the queue says.
 func (r *runner) obey() {
+	if why := r.fleet.overdue(len(r.chunks)); why != "" && !r.queue.Done() {
+		r.queue.Stop(why)
+	}
 	for _, o := range r.queue.Next(time.Now()) {
 		switch {
 		case o.Start != nil:
@@ -251,7 +258,7 @@ func (r *runner) obey() {
 				t.recalled = true
 				r.link.cancel(t.id, o.Why)
 				if o.Why == suite.NoTimeForSkips {
-					r.cfg.Note("labmesh: not waited for: %s, to try tests that skipped themselves elsewhere", r.fleet.host(t.chunk.Worker))
+					r.cfg.Note("labmesh: not waited for: %s, to try tests that others skip, or lack something for", r.fleet.host(t.chunk.Worker))
 				}
 			}
 		}
@@ -289,12 +296,13 @@ func (r *runner) divide(o suite.Order) {
 
 // start submits a chunk as a task.
 func (r *runner) start(c *suite.Chunk) {
-	t := &task{id: r.cfg.taskID(strconv.Itoa(int(c.ID))), chunk: c, heard: time.Now()}
+	t := &task{id: r.cfg.taskID(strconv.Itoa(int(c.ID))), chunk: c, handed: time.Now(), heard: time.Now()}
 	r.chunks[t.id], r.byID[c.ID] = t, t
 	s := r.cfg.chunkSpec(t.id, c, r.others.ids)
 	s.Env = r.fleet.env(c.Worker, r.queue.Counts().Total)
-	if !c.Placed && slices.ContainsFunc(c.Cases, func(one suite.Case) bool { return one.Home != c.Worker }) {
-		s.Env = r.cfg.afterOthers(s.Env)
+	elsewhere := !c.Placed && slices.ContainsFunc(c.Cases, func(one suite.Case) bool { return one.Home != c.Worker })
+	if r.cfg.Framework == Go && elsewhere || r.cfg.Framework == Command && r.fleet.spares(c.Worker) {
+		s.Env = withOthers(s.Env)
 	}
 	var behind []labmesh.TaskID
 	if first := r.byID[1]; first != nil && first != t { // it is the longest, and the collection of Go still has a slot: another is to wait for that
@@ -356,7 +364,8 @@ func (r *runner) report() *Report {
 		Collection: r.collector.collects, Chunks: len(r.byID), Workers: r.shares, History: r.history,
 		Ran: slices.SortedFunc(slices.Values(r.ran), func(a, b Ran) int { return cmp.Compare(a.Chunk, b.Chunk) })}
 	if r.queue != nil {
-		rep.Spared = r.cfg.Shards.Part > 0 && r.queue.Counts().Total == 0 && slices.ContainsFunc(r.others.lists, func(l suite.List) bool { return len(l.Cases) > 0 })
+		rep.Spared = r.cfg.Shards.Part > 0 && r.queue.Counts().Total == 0 &&
+			(len(r.cfg.Files) > 0 || slices.ContainsFunc(r.others.lists, func(l suite.List) bool { return len(l.Cases) > 0 }))
 		rep.Results, rep.Counts = r.queue.Final()
 		rep.Stopped = r.queue.Stopped()
 	}

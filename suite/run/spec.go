@@ -46,6 +46,9 @@ func (c *Config) chunkSpec(id labmesh.TaskID, chunk *suite.Chunk, listed func(la
 		Suite: c.ID, Framework: c.Framework, Args: slices.Concat(c.Select, c.Args), Timeout: c.CaseTimeout.Seconds(), Try: chunk.Try,
 		FailFast: c.FailFast && c.Retries == 0, Command: c.Command, Others: len(c.Files) > 1,
 	}
+	if c.Quarantine != nil && (c.Framework == Go || c.Framework == Command) {
+		conf.FailFast = false // the list may have a subtest, or a test of a file, and the worker is told of cases alone
+	}
 	switch c.Framework {
 	case Pytest, Unittest:
 		conf.Paths = c.Paths // each interpreter collects what the framework does alone
@@ -78,11 +81,8 @@ func (c *Config) chunkSpec(id labmesh.TaskID, chunk *suite.Chunk, listed func(la
 	return s
 }
 
-// afterOthers is env for a task on another worker than the one that collected its cases.
-func (c *Config) afterOthers(env map[string]string) map[string]string {
-	if c.Framework != Go {
-		return env
-	}
+// withOthers is env for a task that may leave to other workers what it cannot do.
+func withOthers(env map[string]string) map[string]string {
 	with := map[string]string{labmesh.OthersVariable: "1"}
 	maps.Copy(with, env)
 	return with

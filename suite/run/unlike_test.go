@@ -35,7 +35,7 @@ func newUnlike(seed uint64) *unlike {
 	u := &unlike{newFake([]labmesh.WorkerID{"w1", "w2", "w3", "w4"}[:2+dice.IntN(3)]...), dice, map[string]labmesh.TestVerdict{}}
 	u.also, u.machines = map[labmesh.WorkerID]string{}, map[labmesh.WorkerID]fakeMachine{}
 	for _, w := range u.workers {
-		u.machines[w] = fakeMachine{hardware: []string{string(w)}, imports: []time.Duration{0, 0, time.Second, 20 * time.Second}[dice.IntN(4)], skips: map[string]string{}}
+		u.machines[w] = fakeMachine{hardware: []string{string(w)}, imports: []time.Duration{0, 0, time.Second, 20 * time.Second}[dice.IntN(4)], skips: map[string]string{}, lacks: map[string]string{}}
 	}
 	for i := range 1 + dice.IntN(8) {
 		u.addFile(fmt.Sprintf("test_%c.py", 'g'+i))
@@ -73,7 +73,7 @@ func (u *unlike) addFile(file string) {
 	}
 	able, from := u.dice.IntN(len(u.workers)), u.dice.IntN(len(ids))
 	for i, w := range u.workers {
-		way := []string{"runs", "runs", "skips the file", "cannot import", "lacks", "marks", "skips"}[u.dice.IntN(7)]
+		way := []string{"runs", "runs", "skips the file", "cannot import", "lacks", "marks", "skips", "cannot build"}[u.dice.IntN(8)]
 		switch {
 		case i == able:
 			way = "runs"
@@ -86,6 +86,8 @@ func (u *unlike) addFile(file string) {
 		}
 		for n, id := range ids {
 			switch {
+			case way == "cannot build":
+				u.also[w], u.machines[w].lacks[id] = u.also[w]+line(id, ""), noModules
 			case way == "runs" || n < from && way != "skips":
 				u.also[w] += line(id, "")
 			case way != "lacks":
@@ -129,6 +131,9 @@ func TestVerdictsDoNotDependOnWhoCollectsOrRuns(t *testing.T) {
 				options[seed%len(options)](&cfg)
 				if cfg.Together == "" && u.dice.IntN(2) == 0 {
 					u.addTwin(t)
+				}
+				if w := []labmesh.WorkerID{"b", "y"}[u.dice.IntN(2)]; u.dice.IntN(3) == 0 {
+					u.workers, u.machines[w] = slices.Insert(u.workers, 1, w), fakeMachine{unable: labmesh.CauseEnvironment}
 				}
 				u.compare(t, cfg)
 			})

@@ -1,0 +1,130 @@
+package suite
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/estimate"
+)
+
+// A command runs each file as one: which tests that has is known afterwards.
+
+// wholeFile is what is known of such a file.
+type wholeFile struct {
+	tries  int
+	first  labmesh.TaskID // that first ran it to its end
+	failed []*item        // the tests that it is tried again for
+	// mates are the files that were run at once with it, if a test failed that the report gives to none of them. They are tried
+	// again together, as each alone would not tell whether it was that test's.
+	mates []*item
+}
+
+// report is a test as the report of a command has it.
+type report struct {
+	test estimate.Work
+	task labmesh.TaskID // that ran it first; "" where its file says whose it is
+}
+
+// apart gives a test another name where one of another chunk has its own. Of files that are run as one a report may not say
+// which a test is of; then those of all files may be called the same, and are not tries of one test.
+func (v *verdicts) apart(c *chunk, src Source, tc *labmesh.TestCase) {
+	if len(c.items) == 0 || !c.items[0].Case.Whole {
+		return
+	}
+	told := report{test: work(tc.File, tc.Name, tc.Params)}
+	if !slices.ContainsFunc(c.items, func(it *item) bool { return it.Case.File == tc.File }) {
+		told.task = cmp.Or(c.items[0].first, src.Task)
+	}
+	if name, ok := v.called[told]; ok {
+		tc.Name = name
+		return
+	}
+	for name, n := tc.Name, 2; ; n++ {
+		if it := v.byWork[work(tc.File, tc.Name, tc.Params)]; it == nil || it.Case.Whole {
+			break
+		}
+		tc.Name = fmt.Sprintf("%s (%d)", name, n)
+	}
+	v.called[told] = tc.Name
+}
+
+// yield are tests that a run of a command has told of.
+type yield struct {
+	Counts
+	failed []*item // also in quarantine
+}
+
+// yields are the tests that a chunk has run, by its files. What names none of them may be of any.
+func (v *verdicts) yields(c *chunk, src Source) (of map[string]*yield, unnamed *yield) {
+	of, unnamed = map[string]*yield{}, &yield{}
+	for _, it := range c.items {
+		of[it.Case.File] = &yield{}
+	}
+	for _, it := range v.items {
+		if last := it.Last(); last.Task == src.Task && last.Attempt == src.Attempt && last.Task != "" {
+			y := cmp.Or(of[it.Case.File], unnamed)
+			if y.add(&it.Result, 1); it.Verdict.Bad() {
+				y.failed = append(y.failed, it)
+			}
+		}
+	}
+	return of, unnamed
+}
+
+// filesEnded settles the files that a chunk has run, and returns those to be tried again. Their tests take their place.
+func (v *verdicts) filesEnded(c *chunk, src Source, end End) (again []*item) {
+	whole := end.OK || end.Cause == labmesh.CauseExit
+	if !whole && v.stopped == "" {
+		return nil // they run again
+	}
+	of, unnamed := v.yields(c, src)
+	gone := map[*item]bool{}
+	for _, it := range c.items {
+		own := of[it.Case.File]
+		if own.Total == 0 && (!whole || unnamed.Total == 0 && v.stopped != "") {
+			continue // the chunk may not have come to it
+		}
+		delete(c.left, it)
+		it.at, it.tries, it.first = settled, it.tries+1, cmp.Or(it.first, src.Task)
+		if len(unnamed.failed) > 0 && it.mates == nil {
+			it.mates = c.items
+		}
+		failed := len(own.failed)+len(unnamed.failed) > 0
+		if whole && !failed && own.Passed+unnamed.Passed > 0 {
+			v.mend(it.failed, c, src)
+		}
+		switch gone[it] = own.Total+unnamed.Total > 0 || c.Try > 1 && c.seen > 0; {
+		case !gone[it]:
+			if v.ran(it, silent(it, c, src, end), true) {
+				again = append(again, it)
+			}
+		case failed && it.tries <= v.opts.Retries && v.stopped == "":
+			again, it.failed = append(again, it), slices.Concat(it.failed, own.failed, unnamed.failed)
+		case own.Bad+unnamed.Bad > 0 && v.opts.FailFast:
+			v.stopped = cmp.Or(v.stopped, failFast)
+		}
+	}
+	v.remove(func(it *item) bool { return gone[it] })
+	return again
+}
+
+// mend takes in that a retry has passed. A crash of the program, or a hook that failed, is in a report only when it happens.
+func (v *verdicts) mend(failed []*item, c *chunk, src Source) {
+	for _, it := range failed {
+		if run := it.Last(); !slices.ContainsFunc(it.Runs, func(r Run) bool { return !r.Verdict.Bad() || r.Source == src }) {
+			run.Source, run.Try, run.Verdict, run.Seconds, run.Message, run.Log = src, c.Try, labmesh.TestPassed, 0, "", ""
+			v.ran(it, run, false)
+		}
+	}
+}
+
+// silent is the run of a file that yielded no test: it is a case itself.
+func silent(it *item, c *chunk, src Source, end End) Run {
+	run := Run{labmesh.TestCase{File: it.Case.File, Name: it.Case.Name, Verdict: labmesh.TestPassed, Message: "no result of a test was found in what it wrote", Try: c.Try}, src}
+	if !end.OK && c.seen == 0 { // else the failure was another file's
+		run.Verdict, run.Message = labmesh.TestError, cmp.Or(end.Error, run.Message)
+	}
+	return run
+}

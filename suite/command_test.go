@@ -1,0 +1,76 @@
+package suite_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/suite"
+)
+
+// played is how a suite stands whose chunks record this, each as words such as a:failed. The worker of an empty one is lost.
+func played(t *testing.T, cases []suite.Case, opts suite.Options, framework string, chunks ...string) (_ suite.Counts, stopped bool) {
+	t.Helper()
+	q := suite.New(cases, opts)
+	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
+	for n, words := range chunks {
+		c, src := hand(t, q, start), suite.Source{Task: labmesh.TaskID(fmt.Sprint("t", n)), Attempt: 1, Worker: "w1"}
+		end := suite.End{Started: true, Cause: labmesh.CauseWorkerLost}
+		for i, word := range strings.Fields(words) {
+			parts := strings.Split(word+":", ":")
+			tc := record(parts[0], labmesh.TestVerdict(parts[1]))
+			tc.Framework, tc.Message, end.Cause = framework, parts[2], labmesh.CauseExit
+			q.Recorded(c.ID, src, i, []labmesh.TestCase{tc}, start)
+		}
+		q.Ended(c.ID, src, end, start)
+	}
+	if !q.Done() {
+		t.Errorf("%q: it goes on", chunks)
+	}
+	return q.Counts(), q.Stopped() != ""
+}
+
+func TestTheFilesOfACommand(t *testing.T) {
+	t.Parallel()
+	retry, listed := suite.Options{Retries: 1}, func(string) bool { return true }
+	for name, c := range map[string]struct {
+		opts   suite.Options
+		more   int
+		chunks []string
+		want   suite.Counts
+	}{
+		"a lost worker":           {chunks: []string{"", "a:passed"}, want: suite.Counts{Total: 1, Passed: 1}},
+		"which takes no retry":    {opts: retry, chunks: []string{"", "a:failed", "a:passed"}, want: suite.Counts{Total: 1, Passed: 1, Flaky: 1}},
+		"a crash, once":           {opts: retry, chunks: []string{":crashed", "a:passed"}, want: suite.Counts{Total: 2, Passed: 2, Flaky: 1}},
+		"a crash, then a failure": {opts: retry, chunks: []string{":crashed", "a:passed b:failed"}, want: suite.Counts{Total: 3, Passed: 1, Failed: 1, Crashed: 1, Bad: 2}},
+		"a failure, then a skip":  {opts: retry, chunks: []string{"a:failed b:passed", "a:skipped b:passed"}, want: suite.Counts{Total: 2, Passed: 1, Failed: 1, Bad: 1}},
+		"a file after the stop":   {opts: suite.Options{FailFast: true}, more: 1, chunks: []string{"a:failed"}, want: suite.Counts{Total: 2, Failed: 1, Bad: 1, NotRun: 1}},
+		"in quarantine":           {opts: suite.Options{FailFast: true, Quarantined: listed}, chunks: []string{"a:failed"}, want: suite.Counts{Total: 1, Failed: 1, Quarantined: 1}},
+	} {
+		files := []suite.Case{{ID: "f.py", File: "f.py", Whole: true, Seconds: 0.01}, {ID: "g.py", File: "g.py", Whole: true, Seconds: 0.01}}
+		if got, stopped := played(t, files[:1+c.more], c.opts, "junit", c.chunks...); got != c.want || stopped != (c.want.NotRun > 0) {
+			t.Errorf("%s: %+v, stopped: %t", name, got, stopped)
+		}
+	}
+}
+
+func TestAQuarantineOfGoGoesBySubtests(t *testing.T) {
+	t.Parallel()
+	const nested = "A/b/c:failed:no A/b:failed A:failed"
+	for _, c := range []struct {
+		listed, records string
+		bad             int
+	}{
+		{"A", nested, 0}, {"A/b", nested, 0}, {"A/b/c", nested, 0}, {"A/x", nested, 3},
+		{"A/b", "A/bb:failed:no A/b:failed:no A:failed", 2},
+		{"A/b", "A/b:failed:no A:failed:its-own", 1},
+		{"A/b", "A/b:failed:no A:crashed", 1},
+		{"A/b", "A/b:passed A:failed", 1},
+	} {
+		opts := suite.Options{Quarantined: func(id string) bool { return id == "f.py::"+c.listed }}
+		if got, _ := played(t, casesOf("A"), opts, "go", c.records); got.Bad != c.bad {
+			t.Errorf("%+v: %+v", c, got)
+		}
+	}
+}
