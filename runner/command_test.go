@@ -108,6 +108,7 @@ func TestACommandThatCannotStart(t *testing.T) {
 func TestACommandTellsWhatItsFilesTook(t *testing.T) {
 	t.Parallel()
 	b := newBed(t)
+	b.ahead = 57
 	const script = `echo "<testsuite><testcase name='c' file='a' time='57'/><testcase name='c' file='b' time='19'/></testsuite>" >{junit}`
 	got := b.run(t, b.attempt(t, nil, suite.Config{Framework: suite.Command, Command: []string{"sh", "-c", script}, Files: []string{"a", "b"}}))
 	var result struct{ Starts map[string]float64 }

@@ -63,6 +63,8 @@ type Options struct {
 	// Setups are the seconds that files, and classes as file::Class, take to set up and tear down in each interpreter that runs some of their cases.
 	Setups map[string]float64
 
+	// OneByOne says that a command is run for each file alone: a chunk of several saves no start.
+	OneByOne bool
 	// Divisible says that chunks under way can give back cases that they have not begun.
 	Divisible bool
 

@@ -85,6 +85,9 @@ func (c *chunk) guess(times *estimate.Times, now time.Time) {
 	}
 	c.guessed, c.rest = now, 0
 	for it := range c.left {
+		if it.reported == c {
+			continue
+		}
 		it.guess = it.estimate(times).Seconds
 		c.left[it] = it.guess
 		c.rest += it.guess
@@ -206,7 +209,7 @@ func (c *chunk) running(start float64, now time.Time) float64 {
 // next is the first case of a chunk that has no record; nil where all have.
 func (c *chunk) next() *item {
 	for _, it := range c.items {
-		if _, left := c.left[it]; left {
+		if _, left := c.left[it]; left && it.reported != c {
 			return it
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/estimate"
@@ -13,9 +14,10 @@ import (
 
 // wholeFile is what is known of such a file.
 type wholeFile struct {
-	tries  int
-	first  labmesh.TaskID // that first ran it to its end
-	failed []*item        // the tests that it is tried again for
+	tries    int
+	reported *chunk         // that has told of its tests, where files run one by one
+	first    labmesh.TaskID // that first ran it to its end
+	failed   []*item        // the tests that it is tried again for
 	// mates are the files that were run at once with it, if a test failed that the report gives to none of them. They are tried
 	// again together, as each alone would not tell whether it was that test's.
 	mates []*item
@@ -48,6 +50,25 @@ func (v *verdicts) apart(c *chunk, src Source, tc *labmesh.TestCase) {
 		tc.Name = fmt.Sprintf("%s (%d)", name, n)
 	}
 	v.called[told] = tc.Name
+}
+
+// filesRan learns how long files take that run one by one, from records of them. Reports leave out the start of their program.
+func (c *chunk) filesRan(cases []labmesh.TestCase, times *estimate.Times, now time.Time) {
+	files := map[string]bool{}
+	for i := range cases {
+		files[cases[i].File] = true
+	}
+	ran := slices.DeleteFunc(slices.Clone(c.items), func(it *item) bool { return !files[it.Case.File] || it.reported == c })
+	for _, it := range ran {
+		if took := now.Sub(c.progress).Seconds() / float64(len(ran)); it.sure {
+			c.worker.Ran(c.left[it], took)
+		} else {
+			times.Took(it.Case.work(), took*c.worker.Speed())
+		}
+		c.rest -= c.left[it]
+		it.reported, c.left[it] = c, 0
+	}
+	c.ran = now.Sub(c.started).Seconds()
 }
 
 // yield are tests that a run of a command has told of.
@@ -92,7 +113,7 @@ func (v *verdicts) filesEnded(c *chunk, src Source, end End) (again []*item) {
 			it.mates = c.items
 		}
 		failed := len(own.failed)+len(unnamed.failed) > 0
-		if whole && !failed && own.Passed+unnamed.Passed > 0 {
+		if skipped := own.Skipped + unnamed.Skipped; whole && !failed && c.seen > skipped {
 			v.mend(it.failed, c, src)
 		}
 		switch gone[it] = own.Total+unnamed.Total > 0 || c.Try > 1 && c.seen > 0; {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/suite"
@@ -43,6 +44,8 @@ func TestTheFilesOfACommand(t *testing.T) {
 		"a lost worker":           {chunks: []string{"", "a:passed"}, want: suite.Counts{Total: 1, Passed: 1}},
 		"which takes no retry":    {opts: retry, chunks: []string{"", "a:failed", "a:passed"}, want: suite.Counts{Total: 1, Passed: 1, Flaky: 1}},
 		"a crash, once":           {opts: retry, chunks: []string{":crashed", "a:passed"}, want: suite.Counts{Total: 2, Passed: 2, Flaky: 1}},
+		"a bad exit code, once":   {opts: retry, chunks: []string{"a:passed sh:error", "a:passed"}, want: suite.Counts{Total: 2, Passed: 2, Flaky: 1}},
+		"a crash, then a skip":    {opts: retry, chunks: []string{":crashed", "a:skipped"}, want: suite.Counts{Total: 2, Skipped: 1, Crashed: 1, Bad: 1}},
 		"a crash, then a failure": {opts: retry, chunks: []string{":crashed", "a:passed b:failed"}, want: suite.Counts{Total: 3, Passed: 1, Failed: 1, Crashed: 1, Bad: 2}},
 		"a failure, then a skip":  {opts: retry, chunks: []string{"a:failed b:passed", "a:skipped b:passed"}, want: suite.Counts{Total: 2, Passed: 1, Failed: 1, Bad: 1}},
 		"a file after the stop":   {opts: suite.Options{FailFast: true}, more: 1, chunks: []string{"a:failed"}, want: suite.Counts{Total: 2, Failed: 1, Bad: 1, NotRun: 1}},
@@ -71,6 +74,28 @@ func TestAQuarantineOfGoGoesBySubtests(t *testing.T) {
 		opts := suite.Options{Quarantined: func(id string) bool { return id == "f.py::"+c.listed }}
 		if got, _ := played(t, casesOf("A"), opts, "go", c.records); got.Bad != c.bad {
 			t.Errorf("%+v: %+v", c, got)
+		}
+	}
+}
+
+// The time that a report leaves out is no start of the chunk, to be saved by giving one slot all that is left.
+func TestFilesThatRunOneByOneAreSharedToTheEnd(t *testing.T) {
+	t.Parallel()
+	var files []suite.Case
+	for _, f := range strings.Fields("a b c d e f") {
+		files = append(files, suite.Case{ID: f, File: f, Whole: true})
+	}
+	q := suite.New(files, suite.Options{OneByOne: true})
+	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 2}})
+	for now := start; !q.Done(); now = now.Add(time.Minute) {
+		for _, o := range q.Next(now) {
+			if len(o.Start.Cases) != 1 {
+				t.Fatalf("after %s: %+v", now.Sub(start), o.Start)
+			}
+			src := suite.Source{Task: labmesh.TaskID(fmt.Sprint(o.Start.ID)), Worker: "w1"}
+			q.Started(o.Start.ID, now)
+			q.Recorded(o.Start.ID, src, 0, []labmesh.TestCase{{File: o.Start.Cases[0].File, Name: "x", Verdict: labmesh.TestPassed}}, now.Add(10*time.Second))
+			q.Ended(o.Start.ID, src, suite.End{OK: true, Started: true}, now.Add(10*time.Second))
 		}
 	}
 }

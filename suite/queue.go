@@ -35,6 +35,9 @@ type Queue struct {
 
 // New makes the queue of a suite.
 func New(cases []Case, opts Options) *Queue {
+	if opts.OneByOne {
+		opts.Overhead = overheadLeast
+	}
 	opts.Overhead = cmp.Or(max(opts.Overhead, 0), overheadUsual)
 	usual := caseUsual
 	if opts.Start > 0 {
@@ -194,6 +197,10 @@ func (q *Queue) Recorded(id ChunkID, src Source, from int, cases []labmesh.TestC
 		}
 		c.seen++
 		q.record(c, src, tc)
+	}
+	if q.opts.OneByOne {
+		c.filesRan(cases, q.times, now)
+		q.backlog.stale = true
 	}
 	if first && c.seen > 0 {
 		c.worker.began(c, now)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/labmesh/labmesh"
@@ -134,6 +135,7 @@ func (r *runner) all(ctx context.Context) error {
 	r.queue = suite.New(cases, suite.Options{
 		Retries: r.cfg.Retries, FailFast: r.cfg.FailFast, MaxFail: r.cfg.MaxFail, Parallel: r.cfg.Shards.Parallel, Overhead: r.collector.overhead + before.shared, Together: r.cfg.Together,
 		Divisible:   r.cfg.Framework == Pytest || r.cfg.Framework == Unittest,
+		OneByOne:    strings.Contains(strings.Join(r.cfg.Command, " "), "{file}"),
 		Start:       start,
 		Wanted:      wanted,
 		Setups:      before.starts,
