@@ -66,7 +66,8 @@ type WorkerSummary struct {
 	Capabilities  CapabilitiesSummary `json:"capabilities_summary"`
 	Metrics       *labmesh.Metrics    `json:"hardware_metrics"` // what its machine was doing when it was last heard of; null when that is not known
 	GPUsUsed      int                 `json:"gpus_used"`
-	Running       []WorkerTask        `json:"running"` // what is in its slots, at most [WorkerTasksMax]
+	Running       []WorkerTask        `json:"running"`         // what is in its slots, at most [WorkerTasksMax]
+	Light         bool                `json:"light,omitempty"` // it is no node, and takes no task with a bundle
 }
 
 // WorkerTasksMax is how many tasks are shown with each worker in a list.

@@ -89,7 +89,7 @@ func workerSummary(w *Worker, who Caller) api.WorkerSummary {
 	return api.WorkerSummary{
 		ID: w.ID, Node: w.Node, Hostname: w.Hostname, Status: status, Reason: api.Text(w.Reason),
 		LastHeartbeat: api.Time{Time: w.Heartbeat}, Slots: w.Slots, SlotsUsed: w.SlotsUsed, Capabilities: sum,
-		Metrics: w.Metrics, GPUsUsed: w.GPUsUsed, Running: running,
+		Metrics: w.Metrics, GPUsUsed: w.GPUsUsed, Running: running, Light: w.Light,
 	}
 }
 

@@ -27,9 +27,13 @@ type fit struct {
 }
 
 // fitOf holds a worker against what the tasks of a suite require.
-func fitOf(full *api.Worker, req *labmesh.Requirements) fit {
+func fitOf(full *api.Worker, task *labmesh.Spec) fit {
+	req := &task.Requirements
 	w := labmesh.Worker{ID: full.ID, Hostname: full.Hostname, Slots: full.Slots, Kinds: full.Kinds, Capabilities: full.Full, Tags: full.Tags, Resources: full.Resources}
 	why := req.Misfits(labmesh.Test, &w)
+	if needs := task.NeedsNode(); full.Light && needs != "" {
+		why = append(why, "it is a light worker, and the suite has "+needs)
+	}
 	if e, err := where.Compile(req.Where); err == nil && req.Where != "" { // the mesh refuses one that is wrong
 		why = append(why, e.Lacks(&w)...)
 	}

@@ -104,9 +104,10 @@ func (f *fleet) take(c census) {
 	if c.err != nil {
 		return // it is asked again
 	}
-	req := f.link.cfg.spec(chunkConfig{}, "").Requirements
+	task := f.link.cfg.spec(chunkConfig{}, "")
+	req := task.Requirements
 	for id, full := range c.full {
-		known := fitOf(&full, &req)
+		known := fitOf(&full, &task)
 		known.word = c.word(id)
 		f.fits[id] = known
 	}

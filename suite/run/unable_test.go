@@ -148,3 +148,19 @@ func TestAPartWithoutFilesPasses(t *testing.T) {
 		}
 	})
 }
+
+func TestALightWorkerIsNotCountedOn(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := newFake("node", "light")
+		m.machines = map[labmesh.WorkerID]fakeMachine{"light": {light: true}}
+		cfg := ofThree(m, run.Pytest)
+		cfg.Task.Artifacts = []string{"*.png"}
+		each(t, m, within(t, m, cfg), 3)
+		for _, s := range m.specs {
+			if s.Requirements.WorkerID == "light" {
+				t.Errorf("it is to run %s", s.TaskID)
+			}
+		}
+	})
+}
