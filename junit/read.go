@@ -33,6 +33,7 @@ var (
 type Result struct {
 	Class   string // its classname
 	Name    string
+	Suite   string // the name of the suite around it
 	File    string // of the test case, or of the suite around it; often ""
 	Verdict labmesh.TestVerdict
 	Seconds float64
@@ -189,7 +190,7 @@ func (p *parser) begin(t xml.StartElement) {
 		p.emit(*p.open)
 	}
 	c := &Result{Class: attr(t, "classname"), Name: attr(t, "name"), File: attr(t, "file"), Verdict: labmesh.TestPassed, Seconds: seconds(cmp.Or(attr(t, "time"), attr(t, "duration")))}
-	c.File = cmp.Or(c.File, p.suite().file)
+	c.File, c.Suite = cmp.Or(c.File, p.suite().file), p.suite().name
 	for _, how := range []string{attr(t, "status"), attr(t, "result")} {
 		switch strings.ToLower(how) {
 		case "notrun", "disabled", "skipped", "ignored", "suppressed", "inconclusive":
@@ -226,6 +227,8 @@ func (p *parser) judge(t xml.StartElement) {
 	switch head := attr(t, "message"); {
 	case v == labmesh.TestSkipped && (kind == "todo" || strings.HasSuffix(head, "!mayfail")): // of Node, of Catch2: what follows may be a failure
 		p.known = true
+	case strings.HasSuffix(kind, `\RiskyTestError`), kind == "TodoTestSucceeded", kind == "WARN", strings.HasPrefix(kind, "WARN_"):
+		v = labmesh.TestPassed // warnings of PHPUnit, prove and doctest: where they count, the exit code says so
 	case kind == "pytest.xfail":
 		v = labmesh.TestXFailed
 	case v == labmesh.TestSkipped && p.notRun && head != "" && !strings.HasPrefix(head, "SKIP_"):
@@ -274,6 +277,9 @@ func (p *parser) said(text string) {
 		}
 		return
 	}
+	if first, rest, more := strings.Cut(text, "\n"); more && p.open.calledBy(first) && !strings.Contains(p.head, " ") {
+		p.head, text = "", rest // PHPUnit says which test it is, and then why
+	}
 	p.worded = p.worded || text != ""
 	if head := strings.TrimSpace(p.head); !strings.HasPrefix(text, head) { // some tools say it twice
 		text = strings.TrimSpace(head + "\n" + text)
@@ -288,6 +294,12 @@ func (p *parser) said(text string) {
 		p.emit(*p.open)
 		p.open, p.whole = nil, false
 	}
+}
+
+// calledBy reports whether a line begins with the class and the name of the case.
+func (r *Result) calledBy(line string) bool {
+	class, name, _ := strings.Cut(line, "::")
+	return strings.ReplaceAll(class, `\`, ".") == r.Class && strings.HasPrefix(name, r.Name)
 }
 
 func attr(t xml.StartElement, name string) string {

@@ -125,6 +125,13 @@ no GPU]]></skipped></testcase><testcase name="DISABLED_Off" status="notrun" resu
 		"failures that are known": {`<testsuite><testcase name="a" classname="test" failure="not yet"><skipped type="todo" message="later"/><failure type="testCodeFailure" message="not yet">at a</failure></testcase>
 <testcase name="b" classname="exe.global" status="run"><skipped message="TEST_CASE tagged with !mayfail"/><error type="TEST_CASE">at b</error></testcase><testcase name="c"><failure message="bad">at c</failure><skipped message="then it gave up"/></testcase></testsuite>`,
 			"|test|a|xfailed|0|later\nnot yet\nat a\n|exe.global|b|xfailed|0|TEST_CASE tagged with !mayfail\nTEST_CASE\nat b\n||c|failed|0|bad\nat c\nthen it gave up\n"},
+		"PHPUnit": {`<testsuite errors="1"><testcase name="testA" classname="App.ATest"><failure type="ExpectationFailedException">App\ATest::testA
+Failed asserting that 2 is 1.</failure></testcase><testcase name="testB" classname="B"><error type="PHPUnit\Framework\RiskyTestError">B::testB
+No assertions</error></testcase></testsuite>`,
+			"|App.ATest|testA|failed|0|Failed asserting that 2 is 1.\n|B|testB|passed|0|No assertions\n"},
+		"warnings": {`<testsuite><testcase name="a"><error message="x" type="TodoTestSucceeded"/></testcase><testcase name="b"><failure message="x" type="WARN_EQ"/></testcase>
+<testcase name="c"><failure message="x" type="CHECK"/><failure message="y" type="WARN"/></testcase></testsuite>`,
+			"||a|passed|0|x\n||b|passed|0|x\n||c|failed|0|x\ny\n"},
 		"Bats": {`<testsuites time="0.1"><testsuite name="t.bats"><testcase classname="t.bats" name="fails &amp; &lt;so&gt;" time="0.05"><failure type="failure">(in test file t.bats, line 2)
   ` + "`false&#39; failed" + `</failure></testcase><testcase classname="t.bats" name="skips" time="0"><skipped>no net</skipped></testcase></testsuite></testsuites>`,
 			"|t.bats|fails & <so>|failed|0.05|(in test file t.bats, line 2)\n  `false' failed\n|t.bats|skips|skipped|0|no net\n"},
