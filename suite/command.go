@@ -95,25 +95,30 @@ func (v *verdicts) yields(c *chunk, src Source) (of map[string]*yield, unnamed *
 }
 
 // filesEnded settles the files that a chunk has run, and returns those to be tried again. Their tests take their place.
-func (v *verdicts) filesEnded(c *chunk, src Source, end End) (again []*item) {
+// Unclear are files of which a report says nothing while the failure of another explains the exit code: they may not load.
+func (v *verdicts) filesEnded(c *chunk, src Source, end End) (again, unclear []*item) {
 	whole := end.OK || end.Cause == labmesh.CauseExit
 	if !whole && v.stopped == "" {
-		return nil // they run again
+		return nil, nil // they run again
 	}
 	of, unnamed := v.yields(c, src)
 	gone := map[*item]bool{}
+	explained := !v.opts.OneByOne && c.Try == 1 && slices.ContainsFunc(c.items, func(it *item) bool { return len(of[it.Case.File].failed) > 0 })
 	for _, it := range c.items {
 		own := of[it.Case.File]
 		if own.Total == 0 && (!whole || unnamed.Total == 0 && v.stopped != "") {
 			continue // the chunk may not have come to it
 		}
-		delete(c.left, it)
+		if delete(c.left, it); explained && own.Total+unnamed.Total == 0 {
+			unclear = append(unclear, it)
+			continue
+		}
 		it.at, it.tries, it.first = settled, it.tries+1, cmp.Or(it.first, src.Task)
 		if len(unnamed.failed) > 0 && it.mates == nil {
 			it.mates = c.items
 		}
 		failed := len(own.failed)+len(unnamed.failed) > 0
-		if skipped := own.Skipped + unnamed.Skipped; whole && !failed && c.seen > skipped {
+		if end.OK && !failed && c.seen > own.Skipped+unnamed.Skipped {
 			v.mend(it.failed, c, src)
 		}
 		switch gone[it] = own.Total+unnamed.Total > 0 || c.Try > 1 && c.seen > 0; {
@@ -128,7 +133,7 @@ func (v *verdicts) filesEnded(c *chunk, src Source, end End) (again []*item) {
 		}
 	}
 	v.remove(func(it *item) bool { return gone[it] })
-	return again
+	return again, unclear
 }
 
 // mend takes in that a retry has passed. A crash of the program, or a hook that failed, is in a report only when it happens.

@@ -24,6 +24,7 @@ func played(t *testing.T, cases []suite.Case, opts suite.Options, framework stri
 			tc.Framework, tc.Message, end.Cause = framework, parts[2], labmesh.CauseExit
 			q.Recorded(c.ID, src, i, []labmesh.TestCase{tc}, start)
 		}
+		end.OK = words != "" && !strings.Contains(words, "failed")
 		q.Ended(c.ID, src, end, start)
 	}
 	if !q.Done() {

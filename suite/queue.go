@@ -338,7 +338,9 @@ func (q *Queue) Ended(id ChunkID, src Source, end End, now time.Time) {
 		q.skips.open = append(q.skips.open, c.items...)
 	}
 	if len(c.items) > 0 && c.items[0].Case.Whole {
-		q.backlog.retry(q.verdicts.filesEnded(c, src, end)...)
+		again, unclear := q.verdicts.filesEnded(c, src, end)
+		q.backlog.retry(again...)
+		q.backlog.wait(unclear...)
 	}
 	absent := setOf(end.Absent)
 	first := true

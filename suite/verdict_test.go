@@ -207,7 +207,8 @@ func TestAFileThatIsRunAsOneYieldsItsCases(t *testing.T) {
 	}
 }
 
-func TestAFileWithoutCasesHasNoPartInTheFailuresOfOthers(t *testing.T) {
+// Jest leaves out of its report a file that does not load.
+func TestAFileWithoutCasesRunsAgainWithoutTheFailuresOfOthers(t *testing.T) {
 	t.Parallel()
 	var files []suite.Case
 	for _, f := range []string{"a", "b", "c", "d"} {
@@ -218,6 +219,7 @@ func TestAFileWithoutCasesHasNoPartInTheFailuresOfOthers(t *testing.T) {
 	c, src := hand(t, q, start), suite.Source{Task: "t", Attempt: 1, Worker: "w1"}
 	q.Recorded(c.ID, src, 0, []labmesh.TestCase{{File: c.Cases[0].File, Name: "one", Verdict: labmesh.TestFailed}}, start)
 	q.Ended(c.ID, src, suite.End{Started: true, Cause: labmesh.CauseExit, Error: "of 1 tests: 1 failed"}, start)
+	q.Ended(hand(t, q, start).ID, suite.Source{Task: "again"}, suite.End{Started: true, OK: true}, start)
 	if n := q.Counts(); len(c.Cases) < 2 || n.Failed != 1 || n.Passed != len(c.Cases)-1 || n.Errors > 0 {
 		t.Errorf("of a chunk of %d: %+v", len(c.Cases), n)
 	}

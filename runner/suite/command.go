@@ -313,7 +313,7 @@ func (c *commandRun) fileOf(t junit.Result) string {
 	case name != "":
 		return name
 	}
-	return t.Class
+	return cmp.Or(t.Class, c.dir.fromRoot(t.Suite))
 }
 
 // judge adds what the test cases do not say: that the program crashed, or
@@ -335,6 +335,9 @@ func (c *commandRun) judge(exit process.Exit, seen map[string]bool, err error) {
 		v.message = fmt.Sprintf("%s ended with %s, but its report has no bad test case; its last words:\n%s", c.name, how, c.lastWords())
 	default:
 		return
+	}
+	if reason := c.reason(); reason != "" && v.verdict == labmesh.TestError && exit.Code != 0 {
+		v.message = reason + "\n" + v.message
 	}
 	c.blame(v, seen)
 }

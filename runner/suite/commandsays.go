@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/labmesh/labmesh/junit"
 	"github.com/labmesh/labmesh/output"
 )
 
@@ -16,6 +17,16 @@ var cannotStart = regexp.MustCompile(`.*(not found|No such file or directory|Per
 // lastWords is the end of what this run printed.
 func (c *commandRun) lastWords() string {
 	return strings.TrimSpace(c.printedSince(output.Stdout, c.from[0], 1500) + "\n" + c.printedSince(output.Stderr, c.from[1], 2000))
+}
+
+// complaint is a line that says what is wrong, as Jest, interpreters and compilers write it. Ruby's goes on in the next.
+var complaint = regexp.MustCompile(`(?:Test suite failed to run|.*(?:Error|Exception|\berror|\bERROR)(?: ?\[\w+\])?:)\s+.+`)
+
+// reason is what this run first complained of, in a line; "" where nothing reads so.
+func (c *commandRun) reason() string {
+	const within, most = 64 << 10, 300
+	said := junit.Text(c.printedSince(output.Stderr, c.from[1], within) + "\n" + c.printedSince(output.Stdout, c.from[0], within)).Plain()
+	return clip(strings.Join(strings.Fields(complaint.FindString(said)), " "), most)
 }
 
 // mentions are the last lines that the command printed of a test, for reports that keep the reason to themselves.
