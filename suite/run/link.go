@@ -21,6 +21,9 @@ const (
 	listLeast = 10 * time.Millisecond
 )
 
+// standInPatience is how long a collection waits for the worker that is to do what another could not: that one may go away.
+const standInPatience = 5 * time.Minute
+
 // link is how a run speaks with the mesh. What may work later it repeats for as long as there is patience.
 type link struct {
 	cfg   *Config
@@ -196,6 +199,9 @@ func (l *link) submitCollection(id labmesh.TaskID, by labmesh.WorkerID, builds b
 	s.TaskID, s.Artifacts = id, nil // no test runs in it
 	if by != "" {
 		s.MaxAttempts, s.Requirements.WorkerID = 1, by
+	}
+	if by != "" && builds && s.QueueTimeoutSeconds == 0 {
+		s.QueueTimeoutSeconds = standInPatience.Seconds()
 	}
 	if l.cfg.Framework == Go && !builds {
 		s.Env = withOthers(s.Env)
