@@ -83,7 +83,7 @@ func TestAQuarantineOfGoGoesBySubtests(t *testing.T) {
 func TestFilesThatRunOneByOneAreSharedToTheEnd(t *testing.T) {
 	t.Parallel()
 	var files []suite.Case
-	for _, f := range strings.Fields("a b c d e f") {
+	for f := range strings.FieldsSeq("a b c d e f") {
 		files = append(files, suite.Case{ID: f, File: f, Whole: true})
 	}
 	q := suite.New(files, suite.Options{OneByOne: true})

@@ -9,12 +9,10 @@ import (
 	"github.com/labmesh/labmesh/junit"
 )
 
-// goLacks is how Go says that a machine lacks modules, a newer Go, a platform, a C compiler, or room.
-const goLacks = `module lookup disabled|\.(zip|mod|info)"?: |requires go >=|toolchain not available|build constraints exclude|is not supported on|` +
-	`requires cgo|C compiler|no space left on device`
-
 var (
-	goLack = regexp.MustCompile(goLacks)
+	// goLack is how Go says that a machine lacks modules, a newer Go, a platform, a C compiler, or room.
+	goLack = regexp.MustCompile(`module lookup disabled|\.(zip|mod|info)"?: |requires go >=|toolchain not available|build constraints exclude|is not supported on|` +
+		`requires cgo|C compiler|no space left on device`)
 	// cLack is a header or a library that is missing.
 	cLack = regexp.MustCompile(`\.h(pp)?(: No such file|' file not found)|pkg-config|cannot find -l`)
 	// notThere has the name of a module or a program.
@@ -70,7 +68,7 @@ func (l *List) Rebuilds(e CollectError, of *List) bool {
 
 // Unbuilt reports whether a Go package, or all of them, may build on another worker.
 func (e CollectError) Unbuilt() bool {
-	return unbuilt(e.Message) || e.File == "" && goLack.MatchString(e.Message)
+	return unbuilt(e.Message) || strings.Contains(e.Message, "go could not list the packages") && goLack.MatchString(e.Message)
 }
 
 // movable reports whether a run may say more of its machine than of its test.

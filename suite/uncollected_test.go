@@ -38,3 +38,16 @@ func TestAnErrorOfOneMachineStandsUnlessItLacksSomething(t *testing.T) {
 		}
 	}
 }
+
+func TestTheWordsOfGoExcuseGoAlone(t *testing.T) {
+	t.Parallel()
+	for message, want := range map[string]int{
+		"go: -race requires cgo\ngo could not list the packages: exit code 2": 0,
+		"E   ValueError: data.zip: bad CRC":                                   1,
+	} {
+		lists := []suite.List{{By: "w1", Errors: []suite.CollectError{{Message: message}}}, {By: "w2", Cases: casesOf("a")}}
+		if stand, _ := suite.WeighErrors(lists); len(stand) != want {
+			t.Errorf("%q: %d stand, want %d", message, len(stand), want)
+		}
+	}
+}
