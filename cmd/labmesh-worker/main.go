@@ -7,9 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/signal"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -26,8 +24,7 @@ func main() {
 	if code, asked := workcmd.Measure(args, os.Stdin, os.Stdout, os.Stderr); asked {
 		os.Exit(code)
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // a second signal ends the process at once
+	ctx := cli.UntilSignal()
 	cmd := newCommand(os.LookupEnv)
 	cmd.SetArgs(args[1:])
 	err := cmd.ExecuteContext(ctx)

@@ -6,8 +6,6 @@ package main
 import (
 	"context"
 	"os"
-	"os/signal"
-	"syscall"
 
 	"github.com/labmesh/labmesh/cmd/internal/cli"
 	"github.com/labmesh/labmesh/cmd/internal/workcmd"
@@ -25,11 +23,7 @@ func main() {
 		os.Exit(code)
 	}
 	slacken(args)
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	// The first signal asks for an orderly end. From then on signals act as
-	// they do by default, so that a second one ends the process at once.
-	context.AfterFunc(ctx, stop)
-	os.Exit(run(ctx, newApp(os.Stdin, os.Stdout, os.Stderr, os.LookupEnv), args[1:]))
+	os.Exit(run(cli.UntilSignal(), newApp(os.Stdin, os.Stdout, os.Stderr, os.LookupEnv), args[1:]))
 }
 
 // run runs one command line and returns its exit code.

@@ -199,9 +199,8 @@ func untilGone(ctx context.Context) (context.Context, context.CancelFunc) {
 			cancel(errHungUp)
 		case <-ctx.Done():
 		}
-		signal.Stop(hup)
 	}()
-	return ctx, func() { cancel(nil) }
+	return ctx, func() { signal.Stop(hup); cancel(nil) } // not before: the shell sends the signal, and the kernel again
 }
 
 // errHungUp is why the context of [untilGone] ends when the terminal is closed.
