@@ -43,6 +43,7 @@ var declared = regexp.MustCompile(`^\s*<\?xml[^>]*encoding\s*=\s*["']([A-Za-z0-9
 
 func newCleaner(r io.Reader) (*cleaner, error) {
 	b := bufio.NewReaderSize(r, 64<<10)
+	skipPrinted(b)
 	head, err := b.Peek(sampleMax)
 	if err != nil && err != io.EOF && !errors.Is(err, bufio.ErrBufferFull) {
 		return nil, err
@@ -59,6 +60,29 @@ func newCleaner(r io.Reader) (*cleaner, error) {
 		c.next = func() (rune, error) { x, _, err := b.ReadRune(); return x, err }
 	}
 	return c, nil
+}
+
+// opening is where a report begins.
+var opening = regexp.MustCompile(`<(\?xml|testsuites?|testcase|test-run)[\s/>]`)
+
+// skipPrinted passes over what tests have printed before a report on the same stream.
+func skipPrinted(b *bufio.Reader) {
+	const overlap = 16 // more than an opening has
+	for first := true; ; first = false {
+		text, err := b.Peek(b.Size())
+		head := bytes.TrimLeft(text[:min(len(text), sampleMax)], "\uFEFF \t\r\n")
+		if first && (bytes.HasPrefix(head, []byte("<")) || bytes.IndexByte(head, 0) >= 0) { // XML, or UTF-16
+			return
+		}
+		if at := opening.FindIndex(text); at != nil {
+			_, _ = b.Discard(at[0]) // it is in the buffer
+			return
+		}
+		if err != nil {
+			return
+		}
+		_, _ = b.Discard(len(text) - overlap)
+	}
 }
 
 // latin reports whether a document says that it is in Latin-1 or close to it.

@@ -46,6 +46,7 @@ E   boom
 |tests.test_a|test_s|skipped|0|not here
 /a.py:1: not here
 `, ""},
+		"after what tests printed": {strings.Repeat("1 < 2 at Object.<anonymous> <error> it's\n", 5000) + `<testsuite><testcase name="a"/></testsuite>`, "||a|passed|0|\n", ""},
 		"node: cases directly under testsuites": {`<testsuites><testcase name="a" time="1,000.5" classname="test"/><testcase name="b" classname="test" file="/b.js"><failure type="testCodeFailure" message="no">x</failure></testcase></testsuites>`,
 			"|test|a|passed|1000.5|\n/b.js|test|b|failed|0|no\nx\n", ""},
 		"nested suites with files": {`<testsuite file="a"><testsuite><testcase name="1"/></testsuite><testsuite file="b"><testcase name="2"/></testsuite><testcase name="3"/></testsuite>`,
