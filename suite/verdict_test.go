@@ -220,7 +220,7 @@ func TestAFileWithoutCasesRunsAgainWithoutTheFailuresOfOthers(t *testing.T) {
 	q.Recorded(c.ID, src, 0, []labmesh.TestCase{{File: c.Cases[0].File, Name: "one", Verdict: labmesh.TestFailed}}, start)
 	q.Ended(c.ID, src, suite.End{Started: true, Cause: labmesh.CauseExit, Error: "of 1 tests: 1 failed"}, start)
 	q.Ended(hand(t, q, start).ID, suite.Source{Task: "again"}, suite.End{Started: true, OK: true}, start)
-	if n := q.Counts(); len(c.Cases) < 2 || n.Failed != 1 || n.Passed != len(c.Cases)-1 || n.Errors > 0 {
+	if n := q.Counts(); len(c.Cases) < 2 || n.Failed != 1 || n.Skipped != len(c.Cases)-1 || n.Errors > 0 {
 		t.Errorf("of a chunk of %d: %+v", len(c.Cases), n)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/hex"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -240,15 +239,13 @@ func (f *testFlags) plan(words, rest []string) (p testPlan, err error) {
 	}
 	ask := detect.Ask{Words: words, Args: rest, Framework: f.framework, Keyword: f.keyword, Bundle: f.bundle}
 	if f.command != "" {
-		if ask.Command, err = splitWords(f.command); err != nil {
-			return p, usagef("--command: %w", err)
+		if ask.Command, err = commandWords(f.command, rest); err != nil {
+			return p, err
 		}
 		if f.keyword != "" {
 			return p, usagef("-k: a --command chooses its tests itself: put it in there")
 		}
-		if !slices.ContainsFunc(ask.Command, func(w string) bool { return strings.Contains(w, "{junit}") }) {
-			return p, usagef("--command %q: it needs {junit}, where the program writes its results", f.command)
-		}
+		ask.Args = nil
 	}
 	p.Suite, err = detect.Find(ask)
 	return p, err

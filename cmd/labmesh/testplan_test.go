@@ -53,3 +53,22 @@ func TestCommandLinesAreSplitIntoWords(t *testing.T) {
 		}
 	}
 }
+
+func TestALineForAShellIsReadByOne(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]string{
+		`x {junit} && false`:            `sh·-c·x {junit} && false 'a b'`,
+		`A=1 {file} {junit}`:            `sh·-c·A=1 ./{file} {junit} 'a b'`,
+		`x>{junit}`:                     `sh·-c·x>{junit} 'a b'`,
+		`x | y {junit}`:                 `sh·-c·x | y {junit} 'a b'`,
+		`cd "d"; x {junit}`:             `sh·-c·cd "d"; x {junit} 'a b'`,
+		`x {junit} 2>&1`:                `sh·-c·x {junit} 2>&1 'a b'`,
+		`x -g a|b A=1 >=3 j;p={junit}`:  `x·-g·a|b·A=1·>=3·j;p={junit}·a b`,
+		`sh -c 'x && y >{junit}' \| ""`: `sh·-c·x && y >{junit}·|··a b`,
+		`find -exec x {junit} ; -quit`:  `find·-exec·x·{junit}·;·-quit·a b`,
+	} {
+		if got, err := commandWords(line, []string{"a b"}); err != nil || strings.Join(got, "·") != want {
+			t.Errorf("%s: %q, %v", line, got, err)
+		}
+	}
+}

@@ -94,8 +94,8 @@ func (r *testRun) noteDifferences(built []string) {
 	if name := p.ConfigAbove(); name != "" {
 		a.note("labmesh: not all tests run as they do here: %s sets pytest up, and is above what is sent: --bundle names a directory that holds both", name)
 	}
-	if dir := p.FromRoot("."); dir != "." && p.Framework == suiterun.Command {
-		a.note("labmesh: tests run in %s, not in %s: --bundle . sends this directory alone, and runs them in it", printable(p.Root), printable(dir))
+	if p.Framework == suiterun.Command {
+		r.noteCommand()
 	}
 }
 

@@ -19,13 +19,6 @@ import (
 	"github.com/labmesh/labmesh/worker"
 )
 
-// Placeholders in a command.
-const (
-	filesHere = "{files}" // as an argument of its own: one argument for each file
-	fileHere  = "{file}"  // the same, and the command is run for each file alone
-	junitHere = "{junit}" // where the report is to be written
-)
-
 // Limits on a command that is given none by its suite.
 const (
 	silentMax = 2 * time.Hour // in which it neither prints anything nor writes to its report
@@ -88,11 +81,6 @@ func (c *chunk) begins(report string) (at [2]int64, err error) {
 	}
 	at = [2]int64{c.a.Output.Size(output.Stdout), c.a.Output.Size(output.Stderr)}
 	return at, c.appendLine(file, fmt.Append(nil, at[0], at[1]))
-}
-
-// eachAlone reports whether a command is run for each file alone.
-func eachAlone(command []string) bool {
-	return slices.ContainsFunc(command, func(arg string) bool { return strings.Contains(arg, fileHere) })
 }
 
 func (c *commandRun) run(ctx context.Context) (labmesh.Outcome, error) {
@@ -206,42 +194,6 @@ func (c *commandRun) unfinished(ctx context.Context) labmesh.Outcome {
 	cause, message, _ := worker.Stopped(ctx)
 	o.OK, o.Cause, o.Error = false, cause, message
 	return o
-}
-
-// expand puts the files and the report's path into a command. A file that is the
-// program itself is that of the bundle.
-func expand(command, files []string, report string) (args []string) {
-	files, quoted := slices.Clone(files), make([]string, len(files))
-	for i, f := range files {
-		if strings.HasPrefix(f, "-") { // else it is an option
-			files[i] = "./" + f
-		}
-		quoted[i] = quote(files[i])
-	}
-	all := strings.Join(quoted, " ")
-	within := strings.NewReplacer(filesHere, all, fileHere, all, junitHere, report)
-	for _, arg := range command {
-		if arg == filesHere || arg == fileHere {
-			args = append(args, files...)
-		} else {
-			args = append(args, within.Replace(arg))
-		}
-	}
-	if len(args) > 0 && (command[0] == fileHere || command[0] == filesHere) && !strings.Contains(args[0], "/") {
-		args[0] = "./" + args[0]
-	}
-	return args
-}
-
-// quote makes a file's name one word for a shell.
-func quote(s string) string {
-	plain := strings.IndexFunc(s, func(r rune) bool {
-		return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("_-./+:@%,=", r))
-	}) < 0
-	if plain && s != "" {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
 // readReport puts a report among the files to keep, records its test cases and

@@ -179,17 +179,6 @@ func TestGoArguments(t *testing.T) {
 	}
 }
 
-func TestCommandTemplate(t *testing.T) {
-	t.Parallel()
-	got := expand([]string{"tool", "{files}", "--out={junit}", "sh -c 'x {files}'"}, []string{"a b", "c'd", "-e", "{junit}"}, "/r/j.xml")
-	if strings.Join(got, "|") != `tool|a b|c'd|./-e|{junit}|--out=/r/j.xml|sh -c 'x 'a b' 'c'\''d' ./-e '{junit}''` {
-		t.Errorf("%q", got)
-	}
-	if got := expand([]string{"{file}", "--out={junit}", "--of={file}"}, []string{"a_test"}, "/r/j.xml"); strings.Join(got, "|") != "./a_test|--out=/r/j.xml|--of=a_test" {
-		t.Errorf("%q", got)
-	}
-}
-
 // quietIn is a chunk whose cases go nowhere.
 func quietIn(t testing.TB, dir string, conf Config) (*chunk, *[]labmesh.TestCase) {
 	t.Helper()

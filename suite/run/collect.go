@@ -69,7 +69,7 @@ type collector struct {
 // from one that does nothing else.
 func (c *collector) collect(ctx context.Context) (list suite.List, err error) {
 	if cfg := c.link.cfg; cfg.Framework == Command {
-		for _, f := range cfg.Shards.Deal(cfg.Files) {
+		for _, f := range cfg.Shards.Deal(cfg.commandFiles()) {
 			list.Cases = append(list.Cases, suite.Case{ID: f, File: f, Whole: true})
 		}
 		return list, nil

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/labmesh/labmesh"
@@ -135,7 +134,7 @@ func (r *runner) all(ctx context.Context) error {
 	r.queue = suite.New(cases, suite.Options{
 		Retries: r.cfg.Retries, FailFast: r.cfg.FailFast, MaxFail: r.cfg.MaxFail, Parallel: r.cfg.Shards.Parallel, Overhead: r.collector.overhead + before.shared, Together: r.cfg.Together,
 		Divisible:   r.cfg.Framework == Pytest || r.cfg.Framework == Unittest,
-		OneByOne:    strings.Contains(strings.Join(r.cfg.Command, " "), "{file}"),
+		OneByOne:    r.cfg.commandHas("{file}"),
 		Start:       start,
 		Wanted:      wanted,
 		Setups:      before.starts,

@@ -114,3 +114,16 @@ func (c *Config) taskID(name string) labmesh.TaskID {
 	}
 	return labmesh.TaskID(api.SuiteTaskPrefix + c.ID + "-" + name)
 }
+
+// commandHas reports whether the command has a placeholder.
+func (c *Config) commandHas(placeholder string) bool {
+	return slices.ContainsFunc(c.Command, func(arg string) bool { return strings.Contains(arg, placeholder) })
+}
+
+// commandFiles are the files to run the command for. One that is not told of them runs all its tests each time: the first stands for all.
+func (c *Config) commandFiles() []string {
+	if c.commandHas("{file}") || c.commandHas("{files}") {
+		return c.Files
+	}
+	return c.Files[:min(len(c.Files), 1)]
+}

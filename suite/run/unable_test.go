@@ -137,6 +137,18 @@ func TestASuiteThatCannotBeginEnds(t *testing.T) {
 	}
 }
 
+func TestACommandThatIsNotToldOfItsFilesRunsOnce(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := newFake("w1", "w2", "w3")
+		cfg := ofThree(m, run.Command)
+		cfg.Command = []string{"make", "check"}
+		if rep := within(t, m, cfg); !rep.OK() || len(m.specs) != 1 {
+			t.Errorf("%+v in %d tasks", rep.Counts, len(m.specs))
+		}
+	})
+}
+
 func TestAPartWithoutFilesPasses(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
