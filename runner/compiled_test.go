@@ -132,7 +132,7 @@ func TestKeptModulesChangeNoVerdict(t *testing.T) {
 	b := newBed(t)
 	tree := map[string]string{"lib.py": "def check(): assert 0\n", "odd.py": "x = 1\ny = x is 1\n", "test_a.py": `import importlib.machinery, os, py_compile, pytest
 class Loader(importlib.machinery.SourceFileLoader):
-    def source_to_code(self, data, path): return super().source_to_code(b"other", path)
+    def source_to_code(self, data, path, *name): return super().source_to_code(b"other", path)
 def test_1(tmp_path):
     path = os.path.abspath("lib.py")
     py_compile.compile(path, str(tmp_path / "lib.pyc"), optimize=2)
@@ -173,8 +173,9 @@ seen = []
 sys.path.append(os.environ["PYTHONUSERBASE"] + "/lib")
 sys.addaudithook(lambda event, _: seen.append(event))
 import library
+compiled = seen.count("compile")
 class T(unittest.TestCase):
-    def test_a(self): self.skipTest("compiled %d" % seen.count("compile"))
+    def test_a(self): self.skipTest("compiled %d" % compiled)
 `}, suite.Config{Suite: "s", Framework: suite.Unittest, Cases: ids(id)})
 		a.Task.Spec.Env = map[string]string{"PYTHONUSERBASE": base}
 		b.run(t, a).want(t, id, labmesh.TestSkipped, want)

@@ -45,8 +45,9 @@ class Compiled:
         return code
 
     def _place(self, path: str, kind: str) -> str:
-        if any(rule[0] == "error" for rule in warnings.filters):  # then the filters decide whether a module compiles
-            kind += ".%x" % zlib.crc32(ascii(warnings.filters).encode())
+        filters = getattr(warnings, "_get_filters", lambda: warnings.filters)()  # from Python 3.14 on each context may have its own
+        if any(rule[0] == "error" for rule in filters):  # then the filters decide whether a module compiles
+            kind += ".%x" % zlib.crc32(ascii(filters).encode())
         name = path[len(ROOT):] if path.startswith(ROOT) else ".installed" + path
         return "%s/%s.%d%s.pyc" % (self._directory, name.replace("../", "__/"), sys.flags.optimize, kind)
 
@@ -102,7 +103,8 @@ def keep_compiled(directory: str) -> None:
         if not (usual and isinstance(path, str) and uncompiled(path)):
             return plain(self, fullname)
         source = self.get_data(path)
-        return kept.code(path, source, lambda: self.source_to_code(source, path))
+        named = (fullname,) if sys.version_info >= (3, 15) else ()  # filters of warnings go by that
+        return kept.code(path, source, lambda: self.source_to_code(source, path, *named))
 
     if _own.hash:
         SourceFileLoader.get_code = get_code  # type: ignore[assignment, method-assign]
