@@ -29,8 +29,9 @@ type goChunk struct {
 	log   goLog
 	alone map[string]bool // tests that ran with others when their program died: the next run of each is by itself
 
-	place   string    // the path by which Go knows the work directory
-	crashes []goCrash // that no single test has explained yet
+	place      string    // the path by which Go knows the work directory
+	errorsFrom int64     // where in stderr the run at hand begins
+	crashes    []goCrash // that no single test has explained yet
 }
 
 func newGoChunk(c *chunk) *goChunk {
@@ -71,6 +72,9 @@ func (c *goChunk) run(ctx context.Context) (_ labmesh.Outcome, err error) {
 			return c.outcome(ctx), nil
 		}
 		run := c.nextGo(left, n)
+		if n > 0 { // an earlier life of this worker may have begun the first
+			c.errorsFrom = c.a.Output.Size(output.Stderr)
+		}
 		exit, err := c.supervise(ctx, c.launch(context.WithoutCancel(ctx), c.goInto(run.events, run.home, run.args(n))), run.events, run) // which says how it is to end
 		c.turn.end()
 		if err != nil && !errors.Is(err, errTooMuch) {
@@ -302,8 +306,12 @@ type goEvent struct {
 // parseGoEvent reads a line. One that is no event is output of a program.
 func parseGoEvent(line []byte) goEvent {
 	var e goEvent
-	if json.Unmarshal(line, &e) != nil || e.Action == "" {
-		return goEvent{Action: "output", Output: string(line) + "\n"}
+	if json.Unmarshal(line, &e) == nil && e.Action != "" {
+		return e
+	}
+	e = goEvent{Action: "output", Output: string(line) + "\n"}
+	if m := unbuilt.FindStringSubmatch(e.Output); m != nil { // older versions have no event for that
+		e.Action, e.Package = "fail", m[1]
 	}
 	return e
 }

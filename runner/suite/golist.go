@@ -22,6 +22,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/output"
 	"github.com/labmesh/labmesh/worker"
 )
 
@@ -195,6 +196,11 @@ func (c *goChunk) goPackages(ctx context.Context, n int, m *goAsked) (packages [
 	limited, cancel := context.WithTimeout(ctx, listMax)
 	defer cancel()
 	exit, err := c.m.Launch(limited, c.a, c.goInto(file, m.home, args))
+	from := int64(0)
+	if err == nil && exit.Code != 0 && strings.Contains(c.lastWords(), "invalid boolean value") { // Go before 1.19 lists all fields or none
+		args[2], from = "-json", c.a.Output.Size(output.Stderr)
+		exit, err = c.m.Launch(limited, c.a, c.goInto(file, m.home, args))
+	}
 	if err != nil {
 		return nil, "", err
 	}
@@ -223,7 +229,7 @@ func (c *goChunk) goPackages(ctx context.Context, n int, m *goAsked) (packages [
 	case exit.Stopped && limited.Err() != nil:
 		why = fmt.Sprintf("go list did not say within %s which packages there are\n%s", listMax, c.lastWords())
 	case exit.Code != 0 || exit.Signal != 0:
-		why = fmt.Sprintf("%s\ngo could not list the packages: %s", c.lastWords(), ending(exit, nil))
+		why = fmt.Sprintf("%s\ngo could not list the packages: %s", strings.TrimSpace(c.printedSince(output.Stderr, from, 2000)), ending(exit, nil))
 	}
 	return packages, why, nil
 }
@@ -258,7 +264,7 @@ func (c *goChunk) runRest(ctx context.Context, n int, home string, rest []goPack
 	}
 	for _, p := range rest {
 		if why, failed := s.said.failed[p.ImportPath]; failed {
-			list = append(list, collected{ID: p.at, File: clipName(p.at), Error: c.message(why)})
+			list = append(list, collected{ID: p.at, File: clipName(p.at), Error: c.message(c.explained(why))})
 		}
 	}
 	if len(list) == 0 && (exit.Code != 0 || exit.Signal != 0) {

@@ -246,8 +246,8 @@ func (r *goRun) conclude(exit process.Exit, err error) (alone []string) {
 	for _, s := range r.all {
 		if len(r.all) > 1 {
 			alone = append(alone, s.dirOf)
-			if !s.over && !s.built {
-				continue // Go did not come to it
+			if !s.over && !s.built || unbuilt.MatchString(s.said.why()) {
+				continue // Go did not come to it, or does not say which errors are its
 			}
 		}
 		alone = append(alone, s.conclude(exit, err)...)

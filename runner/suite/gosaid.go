@@ -3,8 +3,11 @@ package suite
 import (
 	"maps"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/labmesh/labmesh/output"
 )
 
 // goSaid is what one run of `go test` printed outside of tests.
@@ -17,12 +20,28 @@ type goSaid struct {
 
 // fail takes the event that a package failed.
 func (s *goSaid) fail(e goEvent) {
-	why := s.text.String()
+	why := s.text.String() + e.Output
 	if b := s.builds[e.FailedBuild]; b != nil {
 		why = b.String() + withoutC(b.String()) + "[build failed]\n" // as Go ends what it says; suite/verdicts.go reads that
 	}
 	s.failed[e.Package] = why
 	s.text = keepEnds{}
+}
+
+// unbuilt is all that Go before 1.24 says among its events of a package that does not build.
+var unbuilt = regexp.MustCompile(`^FAIL\t(\S+) \[(?:build|setup) failed\]\n$`)
+
+// explained is why a package has failed, with what such a Go has printed to stderr: of that package, or else of what it imports.
+func (c *goChunk) explained(why string) string {
+	m := unbuilt.FindStringSubmatch(why)
+	if m == nil {
+		return why
+	}
+	said := c.printedSince(output.Stderr, c.errorsFrom, 64<<10)
+	if own := regexp.MustCompile(`(?m)^# ` + regexp.QuoteMeta(m[1]) + `(_test)?( .*)?\n(# .*\n)*([^#].*\n)*`).FindString(said); own != "" {
+		said = own
+	}
+	return said + withoutC(said) + "[build failed]\n"
 }
 
 // withoutC explains names that the compiler misses: without a word, Go leaves out the files that it has no C compiler for.

@@ -292,7 +292,7 @@ func (s *goSession) conclude(exit process.Exit, err error) (alone []string) {
 		return s.crashedTogether(under, exit, err)
 	}
 	s.release()
-	why := s.said.why()
+	why := s.c.explained(s.said.why())
 	if s.ended > 0 && (exit.Code != 0 || exit.Signal != 0) && !s.passed && s.bad == 0 {
 		s.say(verdict{file: s.dirOf, verdict: labmesh.TestError, message: fmt.Sprintf("its tests passed, and then it failed: %s\n%s", ending(exit, err), why)})
 	}
