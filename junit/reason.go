@@ -14,6 +14,7 @@ var (
 	testify    = regexp.MustCompile(`(?m)^\s*Error:\s+(\S.*)$`)
 	batsSays   = regexp.MustCompile("(?m)\n\\((?:in|from) [^)]*\\)\n +(`.*)$")
 	internal   = regexp.MustCompile(`(?m)\nINTERNALERROR> (\S.*)$`)
+	refusal    = regexp.MustCompile(`(?m)\n(?:(?:pytest: error|ERROR): (.+)|([\w.]+Error: .+))$`)
 	traceback  = "Traceback (most recent call last):\n"
 	takenDown  = "\nin teardown: "
 )
@@ -40,6 +41,11 @@ func Reason(message string) string {
 			if line = strings.TrimRight(line, "\n"); line != "" && line[0] != ' ' {
 				return line
 			}
+		}
+	}
+	if strings.HasPrefix(text, "pytest could not collect: ") || strings.HasPrefix(text, "pytest ended without running it: ") {
+		if said := refusal.FindAllStringSubmatch(text, -1); len(said) > 0 {
+			return strings.Join(said[len(said)-1][1:], "")
 		}
 	}
 	if said := batsSays.FindStringSubmatch("\n" + text); said != nil {

@@ -5,10 +5,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/internal/must"
+	"github.com/labmesh/labmesh/junit"
 	"github.com/labmesh/labmesh/runner/suite"
 )
 
@@ -98,5 +100,30 @@ func TestANamedTestWhoseFileSkipsItselfIsNoErrorOfAChunk(t *testing.T) {
 	tree := map[string]string{"test_a.py": "import pytest; pytest.importorskip('heavy')\ndef test_a(): pass"}
 	if c := runChunk(t, tree, suite.Config{Suite: "s", Framework: suite.Pytest, Paths: ids("test_a.py::test_a"), Share: &suite.Share{Parts: 1}}); !c.outcome.OK {
 		t.Errorf("%s%+v", c.verdicts(), c.outcome)
+	}
+}
+
+func TestAFailureSaysWhatItsWorkerLacks(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const id = "test_a.py::test_a"
+	tree := map[string]string{
+		"pyproject.toml": "[project]\nrequires-python = '>=3.99'\n[tool.pytest.ini_options]\nnovel = 1\nmarkers = ['own(x): ours']\n",
+		"test_a.py":      "import pytest\npytestmark = pytest.mark.above\n@pytest.mark.own\n@pytest.mark.new\ndef test_a(): assert 0\n",
+	}
+	c := runChunk(t, tree, suite.Config{Framework: suite.Pytest, Cases: ids(id)})
+	for _, want := range []string{"the project requires 3.99 ---", "does not know: option novel ---", "does not know: mark above, mark new ---"} {
+		c.want(t, id, labmesh.TestFailed, want)
+	}
+	c = runChunk(t, tree, suite.Config{Framework: suite.Pytest, Collect: true})
+	list := string(must.Get(os.ReadFile(filepath.Join(c.a.Keep(), "collected.jsonl")))(t))
+	for _, want := range []string{`"has":["python 3.`, `"plugin pytest `, `"mark own"`, `"option markers"`, `"unknown mark new"`} {
+		if !strings.Contains(list, want) {
+			t.Errorf("the list is without %s", want)
+		}
+	}
+	c = runChunk(t, tree, suite.Config{Framework: suite.Pytest, Collect: true, Args: []string{"--novel"}})
+	if got := junit.Reason(c.collected[0].Error); got != "unrecognized arguments: --novel" {
+		t.Errorf("the reason is %q", got)
 	}
 }

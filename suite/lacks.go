@@ -1,8 +1,10 @@
 package suite
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/labmesh/labmesh"
@@ -12,11 +14,17 @@ import (
 var (
 	// goLack is how Go says that a machine lacks modules, a newer Go, a platform, a C compiler, or room.
 	goLack = regexp.MustCompile(`module lookup disabled|\.(zip|mod|info)"?: |requires go >=|toolchain not available|build constraints exclude|is not supported on|` +
-		`requires cgo|C compiler|no space left on device`)
+		`requires cgo|C compiler|no space left on device|module requires Go|invalid go version|unknown (directive|block type): (tool|godebug)|is not in (GOROOT|std) `)
+	// oldPython has the minor version that the project requires, where the worker has an older one.
+	oldPython = regexp.MustCompile(`\n--- this worker has Python 3\.\d+, and the project requires 3\.(\d+) ---`)
+	// notKnown has options and marks that the suite uses.
+	notKnown = regexp.MustCompile(`\n--- pytest on this worker does not know: (.*) ---`)
 	// cLack is a header or a library that is missing.
 	cLack = regexp.MustCompile(`\.h(pp)?(: No such file|' file not found)|pkg-config|cannot find -l`)
 	// notThere has the name of a module or a program.
 	notThere = regexp.MustCompile(`No module named '(\w+)|No such file or directory: '([\w.+-]+)'|([\w.+-]+)(?:\\?": executable file|: command|:) not found`)
+	// noPlugin is how pytest fails or skips a test for which it lacks a plugin, or is too old.
+	noPlugin = regexp.MustCompile(`^fixture '\w+' not found|async def function|^AttributeError: module 'pytest' has no attribute`)
 	noGPU    = regexp.MustCompile(`(?i)not compiled with CUDA|no NVIDIA driver|no CUDA[ -](GPUs|capable device)|invalid device ordinal`)
 )
 
@@ -30,10 +38,15 @@ func unbuilt(message string) bool {
 
 // want is what a run has failed for. It is zero where that is nothing which another machine may have.
 type want struct {
-	build bool
-	c     bool // for that, a library of C
-	gpu   bool
-	name  string // as in [List.Has]
+	build  bool
+	c      bool // for that, a library of C
+	gpu    bool
+	plugin bool   // of pytest
+	name   string // as in [List.Has]
+
+	// What the project asks for and the worker lacks. It need not be why the run has failed.
+	python  int    // at least this minor version
+	unknown string // options and marks, each before ", "
 }
 
 // wantOf reads that from its reason. An error that led to another one does not count: the fault may be in the code that does without.
@@ -45,19 +58,52 @@ func wantOf(r Run) want {
 		return want{build: true, c: !goLack.MatchString(r.Message)}
 	}
 	reason := junit.Reason(r.Message)
+	w := want{python: pythonWanted(r.Message), gpu: noGPU.MatchString(reason), plugin: noPlugin.MatchString(reason)}
 	if m := notThere.FindStringSubmatch(reason); m != nil {
-		return want{name: strings.ToLower(strings.Join(m[1:], ""))}
+		w.name = strings.ToLower(strings.Join(m[1:], ""))
 	}
-	return want{gpu: noGPU.MatchString(reason)}
+	for _, m := range notKnown.FindAllStringSubmatch(r.Message, -1) {
+		w.unknown += strings.ToLower(m[1]) + ", "
+	}
+	return w
+}
+
+// pythonWanted is the minor version that a failure says the project requires, and its worker lacks; else 0.
+func pythonWanted(message string) (minor int) {
+	if m := oldPython.FindStringSubmatch(message); m != nil {
+		minor, _ = strconv.Atoi(m[1]) // they are digits
+	}
+	return minor
+}
+
+// Python is the minor version of the interpreter that has made a list; 0 where that is not known.
+func (l *List) Python() (minor int) {
+	if len(l.Has) > 0 {
+		_, _ = fmt.Sscanf(l.Has[0], "python 3.%d", &minor) // other names leave it 0
+	}
+	return minor
 }
 
 // supplies reports whether a machine may have what was wanted on another. Where Go leaves out the sources that need a library, to
 // build the rest would prove nothing.
 func (m *machine) supplies(other *machine, w want) bool {
+	more := func(name string) bool { return name != "" && len(other.has) > 0 && m.has[name] && !other.has[name] }
 	if w.c {
 		return m.platform() == other.platform() && (m.has["gcc"] || m.has["clang"])
 	}
-	return w.build || w.gpu && beyond(m.traits, other.traits) || len(other.has) > 0 && m.has[w.name] && !other.has[w.name]
+	suits := w.python > 0 && m.python >= w.python || slices.ContainsFunc(strings.Split(w.unknown, ", "), more)
+	return w.build || w.gpu && beyond(m.traits, other.traits) || w.plugin && m.plugsMore(other) || more(w.name) ||
+		suits && !beyond(other.traits, m.traits) // else the fault may be in code for a device or platform
+}
+
+// plugins are those of pytest in a list, and its own version.
+func (l *List) plugins() []string {
+	return slices.DeleteFunc(slices.Clone(l.Has), func(name string) bool { return !strings.HasPrefix(name, "plugin ") })
+}
+
+// plugsMore reports whether a machine has a plugin that another is known to lack, or another pytest.
+func (m *machine) plugsMore(other *machine) bool {
+	return len(other.plugins) > 0 && beyond(m.plugins, other.plugins)
 }
 
 // Rebuilds reports whether a worker has the last word on a Go package that another could not build.
@@ -77,4 +123,14 @@ func movable(r Run) bool { return r.Verdict == labmesh.TestSkipped || wantOf(r) 
 // Lacks reports whether each run of the case was skipped, or has failed for what another worker may have.
 func (r Result) Lacks() bool {
 	return len(r.Runs) > 0 && !slices.ContainsFunc(r.Runs, func(run Run) bool { return !movable(run) })
+}
+
+// Ignores are the options and marks of the suite that pytest on this worker does not know, and on another one does.
+func (l *List) Ignores(others []List) (names []string) {
+	for _, has := range l.Has {
+		if name, ok := strings.CutPrefix(has, "unknown "); ok && slices.ContainsFunc(others, func(o List) bool { return slices.Contains(o.Has, name) }) {
+			names = append(names, name)
+		}
+	}
+	return names
 }

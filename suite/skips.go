@@ -19,6 +19,9 @@ const NoTimeForSkips = "its worker is busy, and another has tried its tests"
 // word is what the reason of a skip may call a module or a program.
 var word = regexp.MustCompile(`\w[\w+-]*`)
 
+// namesPython is a reason that may be about the version of the interpreter.
+var namesPython = regexp.MustCompile(`(?i)python|\bpy3|\b3\.\d`)
+
 // skips gives cases that one worker did not run to others that may.
 type skips struct {
 	q    *Queue
@@ -163,13 +166,14 @@ func (s *skips) final(it *item) Result {
 
 // stands reports whether a run failed, and the last one does not make up for that: it skipped itself for what the first machine has.
 func (s *skips) stands(failed, last Run) bool {
-	return failed.Verdict.Bad() && last.Verdict == labmesh.TestSkipped && !wantOf(failed).build &&
+	return failed.Verdict.Bad() && last.Verdict == labmesh.TestSkipped && !wantOf(failed).build && wantOf(failed).python == 0 &&
 		s.q.meet(failed.Worker).exceeds(&s.q.meet(last.Worker).machine, last.Message)
 }
 
-// exceeds reports whether a machine has what another lacks: a trait, or a module or program that the reason of a skip names.
+// exceeds reports whether a machine has what another lacks: a trait, or a module, program, plugin or newer Python that the reason of a skip names.
 func (m *machine) exceeds(other *machine, reason string) bool {
-	return beyond(m.traits, other.traits) ||
+	return beyond(m.traits, other.traits) || other.python > 0 && m.python > other.python && namesPython.MatchString(reason) ||
+		m.plugsMore(other) && noPlugin.MatchString(reason) ||
 		slices.ContainsFunc(word.FindAllString(strings.ToLower(reason), -1), func(name string) bool { return m.has[name] && !other.has[name] })
 }
 

@@ -15,10 +15,12 @@ type CollectError struct {
 	Message string `json:"message"`
 }
 
-// How it reads that a machine lacks a module, a library, a file, a device, a platform, or a newer Python or Go.
+// How it reads that a machine lacks a module, a library, a file, a device, a platform, a plugin, or a newer Python, pytest or Go.
 var (
 	lack = regexp.MustCompile(`\b(Import|ModuleNotFound|FileNotFound|Syntax)Error:|cannot open shared object|unrecognized arguments|Missing required plugins|` +
-		`ERROR: (not found:|found no collectors)|build constraints exclude|there is no such test in|requires go >=`)
+		`ERROR: (not found:|found no collectors)|build constraints exclude|there is no such test in|requires go >=|` +
+		`'minversion' requires|Unknown config option|Unknown pytest\.mark\.|not found in .markers. configuration|PluginValidationError|invalid module name|module 'pytest' has no attribute|` +
+		`TypeError: ('(type|ABCMeta)' object is not subscriptable|unsupported operand type\(s\) for \|: '(type|[\w.]*GenericAlias)')`)
 	noDevice = regexp.MustCompile(`(?i)cuda|gpu|nvidia|nvml|rocm|\bmps\b|device|driver`)
 	noModule = regexp.MustCompile(`No module named '(\w+)`)
 )
@@ -43,6 +45,9 @@ func WeighErrors(lists []List) (stand []CollectError, excused map[labmesh.Worker
 // excuses reports whether a worker has collected what another could not for lack of something. Any other error may be a fault
 // that shows there alone. To skip a file is no better than to fail further down in it, unless the other lacks a module that this one has.
 func (l *List) excuses(e CollectError, of *List) bool {
+	if minor := pythonWanted(e.Message); minor > 0 && l.Python() >= minor {
+		return true // what is wrong with the file, that worker says
+	}
 	lacks := lack.MatchString(e.Message) || e.Unbuilt() && goLack.MatchString(e.Message) ||
 		beyond(l.Devices, of.Devices) && noDevice.MatchString(junit.Reason(e.Message))
 	if !lacks || l.Fails(e.File) {

@@ -9,6 +9,7 @@ import (
 func TestAnErrorOfOneMachineStandsUnlessItLacksSomething(t *testing.T) {
 	t.Parallel()
 	const file, noTorch, fault = "t/test_a.py", "ModuleNotFoundError: No module named 'torch'", "ZeroDivisionError: division by zero"
+	const old = "\n--- this worker has Python 3.8, and the project requires 3.10 ---"
 	runs, skips := []suite.Case{{File: file, Name: "test_a"}}, []suite.Case{{File: file, Skipped: "no GPU"}}
 	for name, c := range map[string]struct {
 		at, message string
@@ -23,6 +24,10 @@ func TestAnErrorOfOneMachineStandsUnlessItLacksSomething(t *testing.T) {
 		"a device":                    {file, "RuntimeError: no driver", suite.List{Cases: runs, Devices: []string{"cuda"}}, 0},
 		"a module that nobody has":    {file, noTorch, suite.List{Cases: runs, Has: []string{"sh"}}, 1},
 		"a test that was named":       {"", "ERROR: not found: t/test_a.py::test_a", suite.List{Cases: runs}, 0},
+		"a newer Python":              {file, fault + old, suite.List{Cases: runs, Has: []string{"python 3.10"}}, 0},
+		"one that nobody has":         {file, fault + old, suite.List{Cases: runs, Has: []string{"python 3.9"}}, 1},
+		"newer annotations":           {file, "TypeError: 'type' object is not subscriptable", suite.List{Cases: runs}, 0},
+		"a plugin":                    {file, "'timeout' not found in `markers` configuration option", suite.List{Cases: runs}, 0},
 		"a fault beside a GPU":        {file, fault, suite.List{Cases: runs, Devices: []string{"cuda"}}, 1},
 		"a fault":                     {file, fault, suite.List{Cases: runs}, 1},
 		"a fault behind a skip":       {file, noTorch, suite.List{Cases: skips, Files: []string{file}}, 1},

@@ -24,11 +24,13 @@ type listers uint64
 
 // machine is what tells a worker from others.
 type machine struct {
-	traits []string        // see [Worker.Traits]
-	has    map[string]bool // see [List.Has]
-	self   listers         // empty until its list is known
-	like   listers         // itself; until then those with the same traits
-	there  listers         // all that take work now
+	traits  []string        // see [Worker.Traits]
+	has     map[string]bool // see [List.Has]
+	python  int             // see [List.Python]
+	plugins []string
+	self    listers // empty until its list is known
+	like    listers // itself; until then those with the same traits
+	there   listers // all that take work now
 }
 
 // platform is the first of its traits.

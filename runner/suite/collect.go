@@ -75,7 +75,7 @@ func (f *found) cases(ids []string) []collected {
 func (f *found) errors(c *chunk) (list []collected) {
 	for _, id := range f.order {
 		file, name, _ := parts(id)
-		list = append(list, collected{ID: id, File: file, Name: name, Error: c.message(f.broken[id])})
+		list = append(list, collected{ID: id, File: file, Name: name, Error: c.message(f.broken[id] + f.lacks)})
 	}
 	return list
 }
@@ -92,7 +92,7 @@ func (f *found) selfSkipped(c *chunk) (list []collected) {
 // list reads what the interpreter of a share has found in the whole suite, as keepCollected leaves it.
 func (s *session) list() worker.Collected {
 	others := slices.Concat(s.found.selfSkipped(s.c.chunk), s.found.errors(s.c.chunk))
-	f := found{marked: maps.Clone(s.found.marked), modules: s.found.modules, imported: s.found.imported} // it is asked while the session goes on
+	f := found{marked: maps.Clone(s.found.marked), modules: s.found.modules, python: s.found.python, imported: s.found.imported} // it is asked while the session goes on
 	return func() ([]byte, error) {
 		ids, err := s.c.readListed()
 		if err != nil {
@@ -127,7 +127,7 @@ func (s *session) collectionEnded(exit process.Exit) *collected {
 	case s.done && (exit.Code == 0 || exit.Code == noTests || checked || len(s.found.order) > 0 && exit.Code <= interrupted):
 		return nil
 	}
-	return &collected{Error: s.c.message(fmt.Sprintf("%s could not collect: %s\n%s", s.c.conf.Framework, s.how(exit, nil), s.c.lastWords()))}
+	return &collected{Error: s.c.message(fmt.Sprintf("%s could not collect: %s\n%s", s.c.conf.Framework, s.how(exit, nil), s.c.lastWords()+s.found.lacks))}
 }
 
 // collection is the result of a chunk that collects.

@@ -13,13 +13,16 @@ const hasBytesMax = 300 << 10
 // has is what a list says besides its cases, for whoever compares it with those of other workers. It is in the first line: older nodes
 // refuse one without a test.
 type has struct {
-	Names    []string `json:"has,omitempty"`      // of modules and programs, in small letters
+	Names    []string `json:"has,omitempty"`      // of modules and programs, in small letters, after the interpreter's, as in "python 3.12"
 	Imported []string `json:"imported,omitempty"` // files, also those without tests
 }
 
 // has is that of this machine, where f was found.
 func (f *found) has() has {
 	names := slices.Clone(f.modules)
+	if f.python != "" {
+		names = slices.Insert(names, 0, f.python)
+	}
 	for _, at := range filepath.SplitList(os.Getenv("PATH")) {
 		entries, _ := os.ReadDir(at) // what cannot be read has no programs
 		for _, e := range entries {

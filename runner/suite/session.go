@@ -26,6 +26,7 @@ type event struct {
 	Verdict labmesh.TestVerdict `json:"verdict"`
 	Seconds float64             `json:"seconds"`
 	Code    int                 `json:"code"`
+	Minor   int                 `json:"minor"`
 	Modules []string            `json:"modules"`
 	Setups  starts              `json:"setups"` // at the end: what tests share took so long, by file or class; "" is the session
 	Ahead   []string            `json:"ahead"`  // which comes next, or has just begun; none at the end
@@ -35,7 +36,8 @@ type event struct {
 const (
 	kindItem        = "item"        // collected
 	kindMarked      = "marked"      // a mark skips a test here
-	kindModules     = "modules"     // that are installed
+	kindPython      = "python"      // its minor version
+	kindModules     = "modules"     // that are installed, and later what pytest knows
 	kindListed      = "listed"      // all of the suite, of which a share is run here
 	kindError       = "error"       // a file that could not be collected
 	kindSkipped     = "skipped"     // a file that skipped itself
@@ -110,6 +112,8 @@ type found struct {
 	missing   []string          // cases that were asked for and are not there
 	marked    map[string]bool   // tests that a mark skips
 	modules   []string
+	python    string // its version, among the names of what the machine has
+	lacks     string // what each failure ends in, where that is too old, or pytest lacks an option
 	imported  []string
 	importing string // the file at hand
 	listed    bool   // the interpreter knows all tests of the suite, and can run each of them
@@ -162,8 +166,11 @@ func (s *session) line(line []byte) {
 		s.found.importing, s.found.imported = e.ID, append(s.found.imported, e.ID)
 	case kindMarked:
 		s.found.marked[e.ID] = true
+	case kindPython:
+		s.found.runsOn(e.Minor, s.c.a)
 	case kindModules:
-		s.found.modules = e.Modules
+		s.found.modules = append(e.Modules, s.found.modules...)
+		s.found.lacks += e.Text
 	case kindCollected:
 		s.found.importing, s.ahead = "", e.Ahead
 	case kindStart:
@@ -233,6 +240,7 @@ func (s *session) say(id string, v labmesh.TestVerdict, seconds float64, message
 	file, name, params := parts(id)
 	if v.Bad() {
 		s.awaitOutput()
+		message += s.found.lacks
 	}
 	log := ""
 	if s.from >= 0 {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/labmesh/labmesh"
@@ -46,7 +47,7 @@ func (o *others) errors() []suite.CollectError {
 	return stand
 }
 
-// noteErrors says which workers could not collect what others could.
+// noteErrors says which workers could not collect what others could, or not in the same way.
 func (o *others) noteErrors() {
 	stand, excused := suite.WeighErrors(o.lists)
 	everywhere := func(e suite.CollectError) bool {
@@ -55,6 +56,9 @@ func (o *others) noteErrors() {
 	stand = slices.DeleteFunc(stand, everywhere)
 	for _, l := range o.lists {
 		o.fleet.noteLeaves(l.By, excused[l.By]...)
+		if names := l.Ignores(o.lists); len(names) > 0 {
+			o.link.cfg.Note("labmesh: pytest on %s ignores %q, so tests may end otherwise there: it is older, or lacks a plugin that --requirements can install", o.fleet.host(l.By), strings.Join(names, ", "))
+		}
 		own := slices.DeleteFunc(slices.Clone(stand), func(e suite.CollectError) bool { return !l.Fails(e.File) })
 		if len(own) > 0 && o.link.cfg.Framework != Go { // there one worker builds what has no tests
 			o.link.cfg.Note("labmesh: %s fails to collect %s, and others do not; --tag or --hardware chooses the workers", o.fleet.host(l.By), filesOf(own))
@@ -140,4 +144,25 @@ func (r *runner) over() bool {
 		r.cfg.Note("labmesh: not waited for: %s, to say which tests are only there; --worker, --hardware or --tag has a suite wait", names)
 	}
 	return true
+}
+
+// notePythons says which version of Python the tests have failed with, where workers have several.
+func (o *others) notePythons(results []suite.Result) {
+	failed, fine := map[int]labmesh.WorkerID{}, 0
+	for _, l := range o.lists {
+		there := func(r suite.Run) bool { return r.Verdict.Bad() && r.Worker == l.By }
+		if slices.ContainsFunc(results, func(r suite.Result) bool { return r.Bad() && (there(r.Last()) || slices.ContainsFunc(r.Left, there)) }) {
+			failed[l.Python()] = l.By
+		}
+	}
+	for _, l := range o.lists {
+		if failed[l.Python()] == "" {
+			fine = max(fine, l.Python())
+		}
+	}
+	for minor, by := range failed {
+		if len(failed) == 1 && minor > 0 && fine > 0 {
+			o.link.cfg.Note("labmesh: tests have failed on %s with Python 3.%d, and others ran with 3.%d: --python VERSION runs all with one", o.fleet.host(by), minor, fine)
+		}
+	}
 }

@@ -105,6 +105,7 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 	r.others.noteErrors()
 	r.others.noteMissed(rep.Results)
 	r.others.noteLeft(rep.Results)
+	r.others.notePythons(rep.Results)
 	rep.Interrupted = ctx.Err() != nil
 	return rep, err
 }

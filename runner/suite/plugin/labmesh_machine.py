@@ -6,7 +6,7 @@ import sys
 
 TYPE_CHECKING = False  # unittest starts sooner without typing
 if TYPE_CHECKING:
-    from pytest import Item
+    from pytest import Config, Item
 
 MODULES_MAX = 10000
 
@@ -35,3 +35,21 @@ def marked(item: "Item") -> bool:
         if mark.name == "skip" or mark.name == "skipif" and any(one is True for one in (*mark.args, mark.kwargs.get("condition"))):
             return True
     return type(item).__name__ == "TestCaseFunction" and decorated(getattr(item, "cls", None), item.name)
+
+
+class Vocabulary:
+    """What pytest knows here, by its plugins and its version. suite/lacks.go reads these words."""
+
+    def __init__(self, config: "Config", version: str) -> None:
+        plugins = [str(config.pluginmanager.get_name(plugin)) for plugin, _ in config.pluginmanager.list_plugin_distinfo()]
+        self._marks = {re.split(r"[:(]", line)[0].strip() for line in config.getini("markers")}
+        self.known = ["plugin " + name for name in [*plugins, "pytest " + version]] + ["mark " + name for name in self._marks]
+        self.unknown_options: list[str] = []
+        with contextlib.suppress(AttributeError):  # these are pytest's own
+            self.known += ["option " + name for name in config._parser._inidict]
+            self.unknown_options = sorted("option " + name for name in config._get_unknown_ini_keys())
+
+    def unknown_marks(self, items: "list[Item]") -> "list[str]":
+        names = {mark.name for item in items for mark in item.own_markers}
+        names.update(mark.name for parent in {item.parent for item in items} if parent for mark in parent.iter_markers())
+        return sorted("mark " + name for name in names - self._marks)

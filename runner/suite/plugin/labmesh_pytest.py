@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from pytest import Config, Item, Parser, Session, TestReport
 
     from labmesh_events import Events
+    from labmesh_machine import Vocabulary
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 CAPTURE_MAX = 1 << 20  # bytes of captured output that are kept, from its beginning and its end each
@@ -53,7 +54,7 @@ class Plugin:
         self.want = None
         if not plan.get("collect") and not self.share:
             self.want = set(plan["cases"])
-        self.config = None
+        self.config, self.words = None, None
 
     # The session.
 
@@ -118,6 +119,11 @@ class Plugin:
             self.events.write("error", id=self.name_of(report.nodeid), text=self.helpers.clip(self.helpers.with_root(str(report.longrepr))))
         elif report.skipped:
             self.helpers.say_skipped(self.events, self.share, self.name_of(report.nodeid) or ".", reason(report))
+
+    def say_words(self, words: "Vocabulary", items: "list[Item]") -> None:
+        """Says what pytest knows here, and what the suite uses beyond that."""
+        self.words, unknown = words, words.unknown_options + words.unknown_marks(items)
+        self.events.write("modules", modules=words.known + ["unknown " + name for name in unknown], text=not_known(words.unknown_options))
 
     def choose(self, items: list) -> None:
         """Leaves of all items those that this interpreter is to run."""
@@ -186,6 +192,8 @@ class Plugin:
         if nodeid is None or not self.reports:
             return
         verdict, text = judge(self.reports)
+        if verdict in ("failed", "error") and self.words and self.item:
+            text += not_known(self.words.unknown_marks([self.item]))
         name = self.ids.get(nodeid, nodeid)
         self.events.write("end", id=name, verdict=verdict, seconds=round(self.watch.own, 6), text=self.helpers.clip(self.helpers.with_root(text)))
         if self.plan.get("fail_fast") and verdict in ("failed", "error") and name not in self.plan.get("quarantine", ()):
@@ -386,6 +394,7 @@ def hooks(pytest, plugin, needs, cover, machine):
             yield
             if hasattr(session.config, "labmesh_session"):  # else the collection broke off
                 settle_names(session.items, plugin, pytest.File)
+                plugin.say_words(machine.Vocabulary(session.config, pytest.__version__), session.items)
                 plugin.needs = needs.Needs(session.config)
                 plugin.needs.know(session.items)
                 for item in filter(machine.marked, session.items if plugin.want is None else ()):
@@ -501,6 +510,11 @@ def only(name, seen):
     """The name, or for the second of that name name[2]."""
     n = seen[name] = seen.get(name, 0) + 1
     return name if n == 1 else only("%s[%d]" % (name, n), seen)
+
+
+def not_known(names: "list[str]") -> str:
+    """What a failure ends in that may come from a missing plugin."""
+    return "\n--- pytest on this worker does not know: %s ---" % ", ".join(names[:10]) if names else ""
 
 
 def reason(report):
@@ -657,6 +671,7 @@ def main():
     helpers.enter()
     install(plan)
     keep_compiled(plan["compiled"])
+    events.write("python", minor=sys.version_info.minor)
     events.write("modules", modules=machine.modules(helpers.here))
     import pytest
 

@@ -446,6 +446,7 @@ def main():
     install(plan)
     keep_compiled(plan["compiled"])
     events = helpers.Events(plan["events"])
+    events.write("python", minor=sys.version_info.minor)
     opts = options(plan.get("args") or [])
     sys.argv[:] = [os.path.basename(sys.executable) + " -m unittest", *plan.get("args", ())]  # as unittest leaves it
     share, every, tests, around = plan.get("share"), [], [], {}

@@ -1,0 +1,57 @@
+package run_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/labmesh/labmesh"
+)
+
+func TestWorkersWithUnlikeVersions(t *testing.T) {
+	t.Parallel()
+	const (
+		id     = "test_a.py::test_a"
+		old    = "E   assert 0\n--- this worker has Python 3.8, and the project requires 3.10 ---"
+		option = "E   assert 0\n--- pytest on this worker does not know: mark slow, option env ---"
+		mocker = "E       fixture 'mocker' not found"
+	)
+	fails := func(message string, hardware ...string) fakeMachine {
+		return fakeMachine{lacks: map[string]string{id: message}, hardware: hardware}
+	}
+	skips := func(reason string) fakeMachine { return fakeMachine{skips: map[string]string{id: reason}} }
+	for name, c := range map[string]struct {
+		first     fakeMachine
+		secondHas string
+		passed    int
+		says      string
+	}{
+		"a Python that is required": {fails(old), "python 3.10", 1, "host-w1 leaves"},
+		"which nobody has":          {fails(old), "python 3.9", 0, ""},
+		"which is not required":     {fails("E   assert 0"), "python 3.12", 0, "on host-w1 with Python 3.8"},
+		"a skip for Python":         {skips("needs 3.9+"), "python 3.9", 1, ""},
+		"a skip for something else": {skips("slow"), "python 3.9", 0, ""},
+		"a fixture":                 {fails(mocker), "plugin pytest-mock", 1, ""},
+		"and the same plugins":      {fails(mocker), "plugin pytest 6", 0, ""},
+		"a skip for a plugin":       {skips("async def function and no async plugin installed"), "plugin anyio", 1, ""},
+		"an option":                 {fails(option), "option env", 1, `host-w1 ignores "option env"`},
+		"that nobody knows":         {fails(option), "option other", 0, ""},
+		"or a fault on the GPU":     {fails(option, "cuda"), "option env", 0, ""},
+		"also with an old Python":   {fails(old, "cuda"), "python 3.10", 0, ""},
+		"a newer Go":                {fails("a.go:1:1: no\nnote: module requires Go 1.22\n[build failed]"), "go", 1, ""},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newFake("w1", "w2")
+			m.also = map[labmesh.WorkerID]string{
+				"w1": line(id, `,"has":["python 3.8","plugin pytest 6","unknown option env"]`), "w2": line(id, fmt.Sprintf(`,"has":[%q]`, c.secondHas)),
+			}
+			m.machines = map[labmesh.WorkerID]fakeMachine{"w1": c.first}
+			cfg, said := config(m), ""
+			cfg.TestFiles, cfg.Note = 1, func(format string, args ...any) { said += fmt.Sprintf(format, args...) }
+			if rep := within(t, m, cfg); rep.Counts.Passed != c.passed || rep.Counts.Done() != 1 || !strings.Contains(said, c.says) {
+				t.Errorf("%s: %+v, %q", name, rep.Counts, said)
+			}
+		})
+	}
+}
