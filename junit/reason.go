@@ -14,7 +14,8 @@ var (
 	testify    = regexp.MustCompile(`(?m)^\s*Error:\s+(\S.*)$`)
 	batsSays   = regexp.MustCompile("(?m)\n\\((?:in|from) [^)]*\\)\n +(`.*)$")
 	internal   = regexp.MustCompile(`(?m)\nINTERNALERROR> (\S.*)$`)
-	refusal    = regexp.MustCompile(`(?m)\n(?:(?:pytest: error|ERROR): (.+)|([\w.]+Error: .+))$`)
+	refusal    = regexp.MustCompile(`(?m)\n(?:(?:\S+: error|ERROR): (.+)|([\w.]+Error: .+))$`)
+	rustSays   = regexp.MustCompile(`\Athread '.*' .*panicked at (\S+)\n(.+)`)
 	traceback  = "Traceback (most recent call last):\n"
 	takenDown  = "\nin teardown: "
 )
@@ -47,6 +48,9 @@ func Reason(message string) string {
 		if said := refusal.FindAllStringSubmatch(text, -1); len(said) > 0 {
 			return strings.Join(said[len(said)-1][1:], "")
 		}
+	}
+	if said := rustSays.FindStringSubmatch(text); said != nil {
+		return said[1] + " " + said[2]
 	}
 	if said := batsSays.FindStringSubmatch("\n" + text); said != nil {
 		return said[1]

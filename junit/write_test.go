@@ -74,6 +74,9 @@ func TestEarlierTriesHaveTheirTraceInAnElement(t *testing.T) {
 func TestTheReasonIsTheLineThatSaysWhatWasWrong(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
+		"thread 'a' (7) panicked at src/lib.rs:2:18:\nno sum\n  left: 1":                                 "src/lib.rs:2:18: no sum",
+		"pytest could not collect: exit code 4\nERROR: usage: x\npytest.main(): error: no\n  rootdir: .": "no",
+
 		"def test():\n>       assert 1 == 2\nE       assert 1 == 2\nE        +  where 1 = f()\n\ntest_a.py:3: AssertionError":                             "assert 1 == 2",
 		"E   KeyError: 'a'\n\nDuring handling of the above exception, another exception occurred:\n\nE   ValueError: bad\nE   more\n\na.py:3: ValueError": "ValueError: bad",
 		">   f()\nE   AssertionError: no\n\na.py:3: AssertionError\nin teardown: x\nE   OSError: gone":                                                    "AssertionError: no",

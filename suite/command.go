@@ -3,6 +3,7 @@ package suite
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"slices"
 	"time"
 
@@ -36,7 +37,7 @@ func (v *verdicts) apart(c *chunk, src Source, tc *labmesh.TestCase) {
 		return
 	}
 	told := report{test: work(tc.File, tc.Name, tc.Params)}
-	if !slices.ContainsFunc(c.items, func(it *item) bool { return it.Case.File == tc.File }) {
+	if !slices.ContainsFunc(c.items, func(it *item) bool { return path.Clean(it.Case.File) == path.Clean(tc.File) }) {
 		told.task = cmp.Or(c.items[0].first, src.Task)
 	}
 	if name, ok := v.called[told]; ok {
@@ -85,7 +86,7 @@ func (v *verdicts) yields(c *chunk, src Source) (of map[string]*yield, unnamed *
 	}
 	for _, it := range v.items {
 		if last := it.Last(); last.Task == src.Task && last.Attempt == src.Attempt && last.Task != "" {
-			y := cmp.Or(of[it.Case.File], unnamed)
+			y := cmp.Or(of[it.Case.File], of[path.Clean(it.Case.File)], unnamed) // Deno writes ./a
 			if y.add(&it.Result, 1); it.Verdict.Bad() {
 				y.failed = append(y.failed, it)
 			}

@@ -12,8 +12,9 @@ import (
 
 // Not every machine has every test: parameters may be its devices, and what a file lacks here may be there.
 
-// chance is what differs in the names of a test that each interpreter calls otherwise: numbers, addresses, digests.
-var chance = regexp.MustCompile(`[0-9a-f]*[0-9][0-9a-f]*|\b[0-9a-f]{4,}\b`)
+// chance is what differs in the names of a test that each interpreter calls otherwise: numbers, addresses, digests. The second
+// parameter 1 is 11 before pytest 8, and 1_1 since.
+var chance = regexp.MustCompile(`[0-9a-f]*[0-9][0-9a-f]*(_[0-9]+\b)?|\b[0-9a-f]{4,}\b`)
 
 // alias is a case without what chance may have put into its name.
 func alias(c *Case) string {

@@ -217,7 +217,7 @@ func TestAFileWithoutCasesRunsAgainWithoutTheFailuresOfOthers(t *testing.T) {
 	q := suite.New(files, suite.Options{})
 	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
 	c, src := hand(t, q, start), suite.Source{Task: "t", Attempt: 1, Worker: "w1"}
-	q.Recorded(c.ID, src, 0, []labmesh.TestCase{{File: c.Cases[0].File, Name: "one", Verdict: labmesh.TestFailed}}, start)
+	q.Recorded(c.ID, src, 0, []labmesh.TestCase{{File: c.Cases[0].File, Name: "one", Verdict: labmesh.TestFailed}, {File: "./" + c.Cases[0].File, Name: "two", Verdict: labmesh.TestPassed}}, start)
 	q.Ended(c.ID, src, suite.End{Started: true, Cause: labmesh.CauseExit, Error: "of 1 tests: 1 failed"}, start)
 	q.Ended(hand(t, q, start).ID, suite.Source{Task: "again"}, suite.End{Started: true, OK: true}, start)
 	if n := q.Counts(); len(c.Cases) < 2 || n.Failed != 1 || n.Skipped != len(c.Cases)-1 || n.Errors > 0 {

@@ -298,7 +298,7 @@ func (c *commandRun) judge(exit process.Exit, seen map[string]bool, err error) {
 func (c *commandRun) blame(v verdict, seen map[string]bool) {
 	told := false
 	for _, f := range c.files {
-		if !seen[f] {
+		if !seen[f] && !seen["./"+f] {
 			v.file, told = f, true
 			c.record(v)
 		}

@@ -55,3 +55,14 @@ func TestWorkersWithUnlikeVersions(t *testing.T) {
 		})
 	}
 }
+
+func TestRepeatedParametersAreTheSameInEachPytest(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := newFake("w1", "w2")
+		m.also = map[labmesh.WorkerID]string{"w1": line("test_a.py::test_a[11]", ""), "w2": line("test_a.py::test_a[1_1]", "")}
+		if rep := within(t, m, config(m)); rep.Counts.Total != 1 {
+			t.Errorf("%+v", rep.Counts)
+		}
+	})
+}
