@@ -2,7 +2,6 @@ package suite
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -13,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/output"
@@ -77,6 +75,7 @@ func (c *goChunk) run(ctx context.Context) (_ labmesh.Outcome, err error) {
 		}
 		exit, err := c.supervise(ctx, c.launch(context.WithoutCancel(ctx), c.goInto(run.events, run.home, run.args(n))), run.events, run) // which says how it is to end
 		c.turn.end()
+		c.log.flush()
 		if err != nil && !errors.Is(err, errTooMuch) {
 			return c.outcome(ctx), err
 		}
@@ -282,38 +281,24 @@ type goLog struct {
 	out  *output.Output
 	skip int64
 	at   int64
+	held []byte // until the next flush
 }
 
 func (l *goLog) write(s string) {
 	l.at += int64(len(s))
 	n := min(l.skip, int64(len(s)))
 	l.skip -= n
-	l.out.Write(output.Stdout, []byte(s[n:]))
+	if l.held = append(l.held, s[n:]...); len(l.held) >= 64<<10 {
+		l.flush()
+	}
 }
 
-// goEvent is a line of `go test -json`.
-type goEvent struct {
-	Time        time.Time
-	Action      string
-	Package     string
-	ImportPath  string
-	Test        string
-	Elapsed     float64
-	Output      string
-	FailedBuild string
-}
-
-// parseGoEvent reads a line. One that is no event is output of a program.
-func parseGoEvent(line []byte) goEvent {
-	var e goEvent
-	if json.Unmarshal(line, &e) == nil && e.Action != "" {
-		return e
+// flush is due after each look at the events. A write for each line would take longer than most subtests.
+func (l *goLog) flush() {
+	if len(l.held) > 0 {
+		l.out.Write(output.Stdout, l.held)
+		l.held = l.held[:0]
 	}
-	e = goEvent{Action: "output", Output: string(line) + "\n"}
-	if m := unbuilt.FindStringSubmatch(e.Output); m != nil { // older versions have no event for that
-		e.Action, e.Package = "fail", m[1]
-	}
-	return e
 }
 
 var _ watcher = (*goSession)(nil)

@@ -256,6 +256,7 @@ func (c *goChunk) runRest(ctx context.Context, n int, home string, rest []goPack
 		args = append(args, p.ImportPath)
 	}
 	exit, err := c.supervise(ctx, c.launch(ctx, c.goInto(s.events, home, slices.Concat(args, c.flags.rest, c.flags.own))), s.events, s)
+	c.log.flush()
 	if err != nil {
 		return nil, o, err
 	}

@@ -221,6 +221,7 @@ func (r *goRun) look(now time.Time) (kill bool) {
 	if r.interrupt == nil {
 		return s.look(now)
 	}
+	r.c.log.flush()
 	if !s.clean && !r.interrupted {
 		r.interrupted = true
 		r.interrupt()

@@ -50,6 +50,7 @@ func (s *goSession) timeout(top string) {
 
 // look has a program killed whose test runs for too long, or that is at no test for too long.
 func (s *goSession) look(now time.Time) (kill bool) {
+	s.c.log.flush()
 	if s.late != "" {
 		return true
 	}
