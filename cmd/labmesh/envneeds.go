@@ -124,15 +124,18 @@ func activeEnvironment(s *labmesh.Spec, lookup func(string) (string, bool)) (at 
 	if _, told := s.Env["VIRTUAL_ENV"]; at == "" || told || s.Environment != nil || !environment.RunsPython(s) {
 		return ""
 	}
+	if strings.ContainsRune(at, 0) || !filepath.IsAbs(at) || !nodeHere(lookup) {
+		return ""
+	}
+	return at
+}
+
+// nodeHere reports whether this machine has a node.
+func nodeHere(lookup func(string) (string, bool)) bool {
 	dir, _ := lookup("LABMESH_DATA_DIR")
 	if dir == "" {
 		dir = client.DefaultDataDir(func(name string) string { value, _ := lookup(name); return value })
 	}
-	if _, err := os.Stat(filepath.Join(dir, "api.json")); err != nil && !errors.Is(err, os.ErrPermission) {
-		return ""
-	}
-	if strings.ContainsRune(at, 0) || !filepath.IsAbs(at) {
-		return ""
-	}
-	return at
+	_, err := os.Stat(filepath.Join(dir, "api.json"))
+	return err == nil || errors.Is(err, os.ErrPermission)
 }

@@ -68,6 +68,7 @@ func (r *testRun) submit(ctx context.Context, spec labmesh.Spec) (reply api.Subm
 func (r *testRun) resume(ctx context.Context, spec labmesh.Spec, job suiterun.Job) (api.SubmitReply, error) {
 	job.Suite, job.Recent, job.Task.Env = "", nil, maps.Clone(job.Task.Env) // they differ with each checkout
 	delete(job.Task.Env, labmesh.RootVariable)
+	delete(job.Task.Env, suiterun.PytestAt)
 	same, err := json.Marshal([]any{r.f.resume, spec.Name, job})
 	if err != nil {
 		return api.SubmitReply{}, fmt.Errorf("encode the suite: %w", err)

@@ -50,6 +50,7 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 		project.Sources, project.Built = nil, nil
 	}
 	a.note("labmesh: suite %s: %s, %s of %s, %s sent%s", cfg.ID, cfg.Framework, english.Plural(stats.Files, "file", "files"), p.Root, bytesText(stats.SentBytes), findThere(&cfg.Task, project.Sources))
+	r.activateThere(ctx, &cfg.Task)
 	nameThere(&cfg.Task, p.Root)
 	installThere(a, &cfg.Task, project.Installed)
 	for _, name := range project.Built {

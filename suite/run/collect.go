@@ -74,6 +74,7 @@ func (c *collector) collect(ctx context.Context) (list suite.List, err error) {
 		}
 		return list, nil
 	}
+	c.link.sole = c.fleet.sole(ctx)
 	c.open()
 	for try := 1; ; try++ {
 		id := c.link.cfg.taskID(fmt.Sprintf("collect-%d", try))

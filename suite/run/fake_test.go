@@ -422,7 +422,7 @@ func (m *fakeMesh) Worker(_ context.Context, id labmesh.WorkerID) (api.Worker, e
 		delete(tools, "pytest")
 	}
 	return api.Worker{
-		WorkerSummary: api.WorkerSummary{ID: id, Hostname: "host-" + string(id), Slots: max(m.cores, 1), Status: "active", Light: m.machines[id].light}, Kinds: labmesh.Kinds(), Resources: m.machines[id].resources,
+		WorkerSummary: api.WorkerSummary{ID: id, Node: labmesh.NodeID(id), Hostname: "host-" + string(id), Slots: max(m.cores, 1), Status: "active", Light: m.machines[id].light}, Kinds: labmesh.Kinds(), Resources: m.machines[id].resources,
 		Full: labmesh.Capabilities{CPU: labmesh.CPU{Cores: m.cores}, Hardware: m.machines[id].hardware, Tools: tools, Sandboxes: []labmesh.Sandbox{labmesh.SandboxNoNetwork}},
 	}, nil
 }

@@ -13,6 +13,7 @@ import (
 // fit is whether a worker can run the suite.
 type fit struct {
 	ok        bool
+	lent      bool // it has pytest by [PytestAt] alone
 	host      string
 	platform  string
 	devices   []string
@@ -28,7 +29,12 @@ type fit struct {
 
 // fitOf holds a worker against what the tasks of a suite require.
 func fitOf(full *api.Worker, task *labmesh.Spec) fit {
-	req := &task.Requirements
+	req := task.Requirements
+	_, has := full.Full.Tools["pytest"]
+	lent := !has && full.Node != "" && string(full.Node) == task.Env[PytestAt]
+	if lent {
+		req.Tools = withoutPytest(req.Tools)
+	}
 	w := labmesh.Worker{ID: full.ID, Hostname: full.Hostname, Slots: full.Slots, Kinds: full.Kinds, Capabilities: full.Full, Tags: full.Tags, Resources: full.Resources}
 	why := req.Misfits(labmesh.Test, &w)
 	if needs := task.NeedsNode(); full.Light && needs != "" {
@@ -37,7 +43,7 @@ func fitOf(full *api.Worker, task *labmesh.Spec) fit {
 	if e, err := where.Compile(req.Where); err == nil && req.Where != "" { // the mesh refuses one that is wrong
 		why = append(why, e.Lacks(&w)...)
 	}
-	f := fit{ok: len(why) == 0, why: strings.Join(why, "; "), host: full.Hostname, cores: full.Full.CPU.Cores, gpus: full.Full.GPUCount(), resources: full.Resources, devices: devices(&full.Full)}
+	f := fit{ok: len(why) == 0, lent: lent, why: strings.Join(why, "; "), host: full.Hostname, cores: full.Full.CPU.Cores, gpus: full.Full.GPUCount(), resources: full.Resources, devices: devices(&full.Full)}
 	f.platform, f.traits = full.Full.Platform, append([]string{full.Full.Platform}, f.devices...)
 	if c := full.Full.Calibration; c != nil {
 		f.gauged = c.Speed

@@ -26,6 +26,8 @@ const standInPatience = 5 * time.Minute
 
 // link is how a run speaks with the mesh. What may work later it repeats for as long as there is patience.
 type link struct {
+	sole labmesh.WorkerID // see [fleet.sole]; it is set before the first task
+
 	cfg   *Config
 	began time.Time
 	work  context.Context // of requests: it outlives the user's patience by a little
@@ -198,9 +200,10 @@ func (l *link) submitCollection(id labmesh.TaskID, by labmesh.WorkerID, builds b
 	s := l.cfg.spec(conf, l.cfg.Name+", collection")
 	s.TaskID, s.Artifacts = id, nil // no test runs in it
 	if by != "" {
-		s.MaxAttempts, s.Requirements.WorkerID = 1, by
+		s.MaxAttempts = 1
+		bind(&s, by)
 	}
-	if by != "" && builds && s.QueueTimeoutSeconds == 0 {
+	if by != "" && by != l.sole && builds && s.QueueTimeoutSeconds == 0 {
 		s.QueueTimeoutSeconds = standInPatience.Seconds()
 	}
 	if l.cfg.Framework == Go && !builds {

@@ -79,7 +79,8 @@ func (c *collector) begin(slots []labmesh.WorkerID, shares []suite.Share, interp
 			FailFast: cfg.FailFast && cfg.Retries == 0}
 		s := cfg.spec(conf, fmt.Sprintf("%s, opening %d", cfg.Name, i+1))
 		s.TaskID, s.MaxAttempts = o.id, 1
-		s.Requirements.WorkerID, s.Env = o.worker, c.fleet.env(o.worker, interpreters)
+		s.Env = c.fleet.env(o.worker, interpreters)
+		bind(&s, o.worker)
 		c.link.submit(s, func(err error) { c.link.refused(o.id, labmesh.CauseConfig, err) }) // as by an older node: the suite goes on without it
 	}
 }

@@ -77,7 +77,7 @@ func (c *Config) chunkSpec(id labmesh.TaskID, chunk *suite.Chunk, listed func(la
 	}
 	s := c.spec(conf, fmt.Sprintf("%s, chunk %d", c.Name, chunk.ID))
 	s.TaskID, s.MaxAttempts = id, 1 // what does not end goes back into the queue
-	s.Requirements.WorkerID = chunk.Worker
+	bind(&s, chunk.Worker)
 	return s
 }
 

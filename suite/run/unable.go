@@ -61,5 +61,5 @@ func (f *fleet) collector() labmesh.WorkerID {
 	if at := slices.IndexFunc(f.usable, f.hopeful); at >= 0 && len(f.able) > 0 {
 		return f.usable[at].ID
 	}
-	return ""
+	return f.link.sole
 }

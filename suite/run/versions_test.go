@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/suite/run"
 )
 
 func TestWorkersWithUnlikeVersions(t *testing.T) {
@@ -65,4 +66,23 @@ func TestRepeatedParametersAreTheSameInEachPytest(t *testing.T) {
 			t.Errorf("%+v", rep.Counts)
 		}
 	})
+}
+
+func TestThePytestOfAnActiveEnvironmentIsEnough(t *testing.T) {
+	t.Parallel()
+	for files := range 2 { // by a task that collects, and by an opening
+		synctest.Test(t, func(t *testing.T) {
+			m := newFake("w1", "w2")
+			cfg := ofThree(m, run.Pytest)
+			m.lacks, cfg.TestFiles, cfg.Task.Env = true, files, map[string]string{run.PytestAt: "w2"}
+			if rep := within(t, m, cfg); rep.Counts.Passed != 3 {
+				t.Errorf("%+v", rep.Counts)
+			}
+			for _, s := range m.specs {
+				if s.Requirements.WorkerID != "w2" || len(s.Requirements.Tools) > 0 || s.QueueTimeoutSeconds > 0 {
+					t.Errorf("%s: %+v", s.Name, s.Requirements)
+				}
+			}
+		})
+	}
 }

@@ -99,8 +99,8 @@ func (e *Environments) Install(ctx context.Context, a worker.Attempt, begins fun
 	if w == nil {
 		return nil, nil
 	}
-	if w.active != "" {
-		return active(w.active), nil
+	if w.active != nil {
+		return w.active, nil
 	}
 	p, err := e.plan(ctx, a, w)
 	if err == nil && p == nil {

@@ -33,13 +33,15 @@ var (
 
 // want is what an attempt is to find installed.
 type want struct {
-	files  []string // of the bundle
-	python string   // a version or a path; "" for the usual interpreter
-	setup  string   // a line for the shell
-	found  bool     // nobody asked: the files are there
-	tests  bool     // they run by pytest
-	runs   string   // the program that is run; "" for tests
-	active string   // a virtual environment of this machine that takes the place of all that
+	files   []string // of the bundle
+	python  string   // a version or a path; "" for the usual interpreter
+	setup   string   // a line for the shell
+	found   bool     // nobody asked: the files are there
+	tests   bool     // they run by pytest
+	runs    string   // the program that is run; "" for tests
+	command bool     // the tests run by a program of the user's choice
+
+	active *worker.Installed // an environment of this machine that takes the place of all that
 }
 
 // extras are those of pyproject.toml that are installed with its dependencies. Who names the file works on the project.
@@ -79,12 +81,12 @@ func (e *Environments) wantOf(a worker.Attempt) *want {
 		}
 		return w
 	}
+	if in := active(spec); in != nil && (w.command || python && in.Python != "") {
+		w.active = in
+		return w
+	}
 	if !python {
 		return nil
-	}
-	if at := spec.Env["VIRTUAL_ENV"]; at != "" && isFile(filepath.Join(at, "pyvenv.cfg")) && isFile(filepath.Join(at, "bin", "python")) {
-		w.active = at
-		return w
 	}
 	if spec.Bundle == "" || spec.Requirements.Sandbox != labmesh.SandboxNone { // to install is to run what the files say, outside of it
 		return nil
@@ -105,7 +107,7 @@ func (w *want) of(spec *labmesh.Spec) bool {
 		return err == nil && !c.Shell && runsPython.MatchString(path.Base(c.Name)) && (!strings.Contains(c.Name, "/") || strings.HasSuffix(c.Name, ".py"))
 	case taskconfig.IsChunk(spec.Config):
 		c, err := taskconfig.Chunk(spec.Config)
-		w.tests = c.Framework == "pytest"
+		w.tests, w.command = c.Framework == "pytest", c.Framework == "command"
 		return err == nil && (w.tests || c.Framework == "unittest")
 	}
 	c, err := taskconfig.Test(spec.Config)
@@ -142,11 +144,6 @@ func look(dir string, tests, uv, conda bool) []string {
 		}
 	}
 	return nil
-}
-
-// active is a virtual environment that somebody made.
-func active(dir string) *worker.Installed {
-	return &worker.Installed{Bin: filepath.Join(dir, "bin"), Python: filepath.Join(dir, "bin", "python"), Env: map[string]string{"VIRTUAL_ENV": dir}, Release: func() {}}
 }
 
 func isFile(name string) bool {

@@ -1,0 +1,76 @@
+package environment
+
+import (
+	"encoding/json"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/worker"
+)
+
+// CondaVariable, in the env of a suite's task, has the variables of the conda environment that was active at the submit, as JSON.
+// They hold only on a machine that has it.
+const CondaVariable = "MESH_TEST_CONDA"
+
+var variableName = regexp.MustCompile(`\b[A-Z][A-Za-z0-9_]*`)
+
+// ActiveConda are the variables of the conda environment that is active for a user; nil where there is none. Of those that its
+// activation sets, only paths and programs of the environment are taken: people keep passwords there too.
+// The base environment is active in each shell, so it counts only where it has pytest.
+func ActiveConda(getenv func(string) string) map[string]string {
+	at := getenv("CONDA_PREFIX")
+	if !isConda(at) || getenv("CONDA_DEFAULT_ENV") == "base" && !HasPytest(at) {
+		return nil
+	}
+	state, _ := os.ReadFile(filepath.Join(at, "conda-meta", "state")) // most have none, and no scripts
+	named := "CONDA_PREFIX LD_LIBRARY_PATH " + string(state)
+	dir := filepath.Join(at, "etc", "conda", "activate.d")
+	scripts, _ := os.ReadDir(dir)
+	for _, script := range scripts {
+		text, _ := os.ReadFile(filepath.Join(dir, script.Name()))
+		named += " " + string(text)
+	}
+	vars := map[string]string{}
+	for _, name := range variableName.FindAllString(named, -1) {
+		if value := getenv(name); activates(name) && (strings.Contains(value, at) || isFile(filepath.Join(at, "bin", value))) {
+			vars[name] = value
+		}
+	}
+	return vars
+}
+
+// activates reports whether an environment may set a variable for a task.
+func activates(name string) bool {
+	return name != "" && variableName.FindString(name) == name && name != "PATH" && name != "PWD" && !strings.HasPrefix(name, "LABMESH_")
+}
+
+// HasPytest reports whether pytest is installed in the environment at a path.
+func HasPytest(at string) bool { return at != "" && isFile(filepath.Join(at, "bin", "pytest")) }
+
+func isConda(at string) bool {
+	info, err := os.Stat(filepath.Join(at, "conda-meta"))
+	return filepath.IsAbs(at) && err == nil && info.IsDir()
+}
+
+// active is the environment that was active where a task was submitted; nil where that is not on this machine.
+func active(spec *labmesh.Spec) *worker.Installed {
+	at := spec.Env["VIRTUAL_ENV"]
+	vars := map[string]string{"VIRTUAL_ENV": at}
+	if at == "" || !isFile(filepath.Join(at, "pyvenv.cfg")) || !isFile(filepath.Join(at, "bin", "python")) {
+		vars = nil
+		if json.Unmarshal([]byte(spec.Env[CondaVariable]), &vars) != nil || !isConda(vars["CONDA_PREFIX"]) {
+			return nil
+		}
+		at = vars["CONDA_PREFIX"]
+		maps.DeleteFunc(vars, func(name, value string) bool { return !activates(name) || strings.ContainsRune(value, 0) })
+	}
+	in := &worker.Installed{Bin: filepath.Join(at, "bin"), Env: vars, Release: func() {}}
+	if python := filepath.Join(in.Bin, "python"); isFile(python) {
+		in.Python = python
+	}
+	return in
+}
