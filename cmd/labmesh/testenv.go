@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"encoding/json"
 	"maps"
 	"os"
@@ -14,7 +13,6 @@ import (
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/cmd/labmesh/detect"
 	suiterun "github.com/labmesh/labmesh/suite/run"
-	"github.com/labmesh/labmesh/worker/environment"
 )
 
 // addedOptions has options that pytest adds to those of its command line.
@@ -121,25 +119,6 @@ func installThere(a *app, task *labmesh.Spec, here detect.Installed) {
 		return
 	}
 	setUnlessGiven(task, testInstalled, string(text))
-}
-
-// activateThere has a suite run in the conda environment that is active here, as all tasks do in a virtual one, and take its pytest from either.
-func (r *testRun) activateThere(ctx context.Context, task *labmesh.Spec) {
-	a, at := r.a, task.Env["VIRTUAL_ENV"]
-	if task.Environment != nil || r.p.Framework == suiterun.Go {
-		return
-	}
-	if vars := environment.ActiveConda(a.getenv); at == "" && vars != nil {
-		at = vars["CONDA_PREFIX"]
-		text, _ := json.Marshal(vars) // they are strings
-		setUnlessGiven(task, environment.CondaVariable, string(text))
-		a.note("labmesh: tests run in the conda environment %s on workers that have it; with --requirements none they do not", printable(at))
-	}
-	if r.p.Framework == suiterun.Pytest && environment.HasPytest(at) && nodeHere(a.lookup) {
-		if status, err := r.c.Status(ctx); err == nil { // else the submit says what is wrong
-			setUnlessGiven(task, suiterun.PytestAt, string(status.Node))
-		}
-	}
 }
 
 // asHere has the suite run as the environment here would have the framework run it, but for what --env says.

@@ -152,3 +152,17 @@ func TestASuiteThatAsksForTheNumberOfThreadsGetsAll(t *testing.T) {
 		}
 	}
 }
+
+func TestASuiteTakesTheEnvironmentOfTheFirstPython(t *testing.T) {
+	t.Parallel()
+	dir := tree(t, map[string]string{
+		"venv/pyvenv.cfg": "", "venv/bin/python3": "", "venv/bin/pytest": "", "bare/pyvenv.cfg": "", "bare/bin/python3": "", "conda/conda-meta/history": "", "conda/bin/python3": "",
+	})
+	for first, want := range map[string]string{"venv": "/venv", "nothing": "/venv", "bare": "", "conda": "/conda"} {
+		here := map[string]string{"PATH": dir + "/" + first + "/bin:" + dir + "/venv/bin/", "CONDA_PREFIX": dir + "/conda"}
+		var task labmesh.Spec
+		if got := activate(&task, func(name string) string { return here[name] }); strings.TrimPrefix(got, dir) != want || (len(task.Env) == 1) != (want != "") {
+			t.Errorf("with %s first: %q, %v", first, got, task.Env)
+		}
+	}
+}

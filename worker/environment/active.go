@@ -48,6 +48,20 @@ func activates(name string) bool {
 	return name != "" && variableName.FindString(name) == name && name != "PATH" && name != "PWD" && !strings.HasPrefix(name, "LABMESH_")
 }
 
+// VirtualOnPath is the virtual environment of the first python3 on a PATH; "" where that is in none.
+func VirtualOnPath(path string) string {
+	for _, bin := range filepath.SplitList(path) {
+		if !filepath.IsAbs(bin) || !isFile(filepath.Join(bin, "python3")) {
+			continue
+		}
+		if at := filepath.Join(bin, ".."); isFile(filepath.Join(at, "pyvenv.cfg")) {
+			return at
+		}
+		break
+	}
+	return ""
+}
+
 // HasPytest reports whether pytest is installed in the environment at a path.
 func HasPytest(at string) bool { return at != "" && isFile(filepath.Join(at, "bin", "pytest")) }
 

@@ -1,0 +1,51 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"net"
+	"net/url"
+
+	"github.com/labmesh/labmesh"
+	suiterun "github.com/labmesh/labmesh/suite/run"
+	"github.com/labmesh/labmesh/worker/environment"
+)
+
+// activateThere has a suite run in the environment that it would run in here, on the workers that have it.
+func (r *testRun) activateThere(ctx context.Context, task *labmesh.Spec) {
+	if task.Environment != nil || r.p.Framework == suiterun.Go {
+		return
+	}
+	at, told := task.Env["VIRTUAL_ENV"]
+	if !told {
+		at = activate(task, r.a.getenv)
+	}
+	if !told && at != "" {
+		r.a.note("labmesh: tests run in %s on workers that can read it; with --requirements none they do not", printable(at))
+	}
+	if r.p.Framework == suiterun.Pytest && environment.HasPytest(at) && (isLoopback(r.c.URL()) || nodeHere(r.a.lookup)) {
+		if status, err := r.c.Status(ctx); err == nil { // else the submit says what is wrong
+			setUnlessGiven(task, suiterun.PytestAt, string(status.Node))
+		}
+	}
+}
+
+// activate names that environment in the env of a task, and returns its path; "" where there is none.
+func activate(task *labmesh.Spec, getenv func(string) string) (at string) {
+	if at = environment.VirtualOnPath(getenv("PATH")); environment.HasPytest(at) {
+		setUnlessGiven(task, "VIRTUAL_ENV", at)
+		return at
+	}
+	vars := environment.ActiveConda(getenv)
+	if at != "" || vars == nil {
+		return ""
+	}
+	text, _ := json.Marshal(vars) // they are strings
+	setUnlessGiven(task, environment.CondaVariable, string(text))
+	return vars["CONDA_PREFIX"]
+}
+
+func isLoopback(address string) bool {
+	u, err := url.Parse(address)
+	return err == nil && (u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback())
+}
