@@ -16,6 +16,7 @@ var (
 	internal   = regexp.MustCompile(`(?m)\nINTERNALERROR> (\S.*)$`)
 	refusal    = regexp.MustCompile(`(?m)\n(?:(?:\S+: error|ERROR): (.+)|([\w.]+Error: .+))$`)
 	rustSays   = regexp.MustCompile(`\Athread '.*' .*panicked at (\S+)\n(.+)`)
+	unparsed   = regexp.MustCompile(`\A\nE +File "(.*)", line (\d+)(?:\n.*)*?\nE +((?:Syntax|Indentation|Tab)Error: .*)`)
 	traceback  = "Traceback (most recent call last):\n"
 	takenDown  = "\nin teardown: "
 )
@@ -30,6 +31,9 @@ func Reason(message string) string {
 		text = before // what was wrong first
 	}
 	if said := pytestSays.FindAllStringSubmatch("\n"+text, -1); len(said) > 0 {
+		if m := unparsed.FindStringSubmatch(said[len(said)-1][0]); m != nil {
+			return m[3] + " (" + m[1] + ":" + m[2] + ")"
+		}
 		if last := strings.TrimSpace(said[len(said)-1][1]); last != "" { // of exceptions that led to one another the last ended the test
 			return last
 		}

@@ -156,13 +156,13 @@ func (o *others) notePythons(results []suite.Result) {
 		}
 	}
 	for _, l := range o.lists {
-		if failed[l.Python()] == "" {
+		if failed[l.Python()] == "" && len(l.Errors) == 0 {
 			fine = max(fine, l.Python())
 		}
 	}
 	for minor, by := range failed {
 		if len(failed) == 1 && minor > 0 && fine > 0 {
-			o.link.cfg.Note("labmesh: tests have failed on %s with Python 3.%d, and others ran with 3.%d: --python VERSION runs all with one", o.fleet.host(by), minor, fine)
+			o.link.cfg.Note("labmesh: tests have failed on %s with Python 3.%d, and another worker has 3.%d: --python VERSION runs all with one", o.fleet.host(by), minor, fine)
 		}
 	}
 }
