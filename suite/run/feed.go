@@ -82,7 +82,7 @@ func (r *runner) ended(t *task, info api.Task, message string, cause labmesh.Cau
 	end.Void = r.cfg.Outputs && (cause == labmesh.CauseWorkerLost || cause.Recalled()) && !t.failed && t.chunk.Try == 1
 	if r.fleet.unable(t.chunk.Worker, cause, message) {
 		end = suite.End{Cause: labmesh.CausePreempted} // that counts against no test
-		r.queue.SetWorkers(r.fleet.usable)
+		r.queue.SetWorkers(r.others.workers())
 	}
 	r.queue.Ended(t.chunk.ID, src, end, time.Now())
 	delete(r.chunks, t.id)

@@ -113,7 +113,7 @@ func (c *collector) keep(ev api.Event) {
 	case labmesh.TaskStarted:
 		o.begun = time.Now()
 	case labmesh.TaskEnded:
-		o.mute = true
+		o.mute, c.others.brief = true, append(c.others.brief, o.worker)
 		c.fleet.unable(o.worker, labmesh.Cause(ev.Task.Cause), string(ev.Task.Error))
 	}
 }

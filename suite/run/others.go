@@ -32,6 +32,7 @@ type others struct {
 	asked map[labmesh.WorkerID]labmesh.TaskID // without an answer yet
 	begun map[labmesh.WorkerID]bool           // of all that were asked: whether they had a slot for that
 	lists []suite.List                        // that are known, from the first on
+	brief []labmesh.WorkerID                  // whose opening ended before anybody had collected the suite
 	news  chan listed
 	done  time.Time // when nothing else was left to do
 }
@@ -128,6 +129,19 @@ func (o *others) add(l suite.List) {
 	o.fleet.able[l.By] = true
 	l.Platform, l.Devices = o.fleet.fits[l.By].platform, o.fleet.fits[l.By].devices
 	o.lists = append(o.lists, l)
+}
+
+// workers are those to plan with. One that cannot collect the suite, or seems so, counts as busy: else the others would pass over
+// its part, and need fresh interpreters for that.
+func (o *others) workers() []suite.Worker {
+	all := slices.Clone(o.fleet.usable)
+	for i, w := range all {
+		failed := slices.ContainsFunc(o.lists, func(l suite.List) bool { return l.By == w.ID && len(l.Cases) == 0 && len(l.Errors) > 0 })
+		if failed || o.asked[w.ID] != "" && slices.Contains(o.brief, w.ID) {
+			all[i].Taken = w.Slots
+		}
+	}
+	return all
 }
 
 // ids are those of all cases, as a worker has collected them.

@@ -141,7 +141,7 @@ func (r *runner) all(ctx context.Context) error {
 		Setups:      before.starts,
 		Quarantined: func(id string) bool { return r.cfg.Quarantine.Holds(id, r.link.began) },
 	})
-	r.queue.SetWorkers(r.fleet.usable)
+	r.queue.SetWorkers(r.others.workers())
 	r.collector.rebuild()
 	r.merge()
 	if r.cfg.CollectOnly {
@@ -180,7 +180,7 @@ func (r *runner) loop(ctx context.Context) error {
 			r.catchUp(true)
 		case ws := <-r.fleet.news:
 			r.fleet.take(ws)
-			r.queue.SetWorkers(r.fleet.usable)
+			r.queue.SetWorkers(r.others.workers())
 			if !r.queue.Done() {
 				r.others.ask(r.others.lists[0].By, nil)
 			}
@@ -190,6 +190,7 @@ func (r *runner) loop(ctx context.Context) error {
 			if r.others.take(l) {
 				r.merge()
 			}
+			r.queue.SetWorkers(r.others.workers())
 		case a := <-r.agreed:
 			if a.more {
 				r.queue.Extended(a.chunk, a.cases, a.err)
