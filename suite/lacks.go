@@ -23,8 +23,10 @@ var (
 	cLack = regexp.MustCompile(`\.h(pp)?(: No such file|' file not found)|pkg-config|cannot find -l`)
 	// notThere has the name of a module or a program.
 	notThere = regexp.MustCompile(`No module named '(\w+)|No such file or directory: '([\w.+-]+)'|([\w.+-]+)(?:\\?": executable file|: command|:) not found`)
+	// helps are those of them without which a sound test fails. Others, such as timeout, excuse nothing.
+	helps = regexp.MustCompile(`^(option (env|env_files|pythonpath|python_paths|django_settings_module|reruns)|mark (flaky|forked|freeze_time|django_db|vcr))$`)
 	// noPlugin is how pytest fails or skips a test for which it lacks a plugin, or is too old.
-	noPlugin = regexp.MustCompile(`^fixture '\w+' not found|async def function|^AttributeError: module 'pytest' has no attribute`)
+	noPlugin = regexp.MustCompile(`^fixture '\w+' not found|async def function|^Unknown config option|^AttributeError: module 'pytest' has no attribute`)
 	noGPU    = regexp.MustCompile(`(?i)not compiled with CUDA|no NVIDIA driver|no CUDA[ -](GPUs|capable device)|invalid device ordinal`)
 )
 
@@ -63,7 +65,11 @@ func wantOf(r Run) want {
 		w.name = strings.ToLower(strings.Join(m[1:], ""))
 	}
 	for _, m := range notKnown.FindAllStringSubmatch(r.Message, -1) {
-		w.unknown += strings.ToLower(m[1]) + ", "
+		for name := range strings.SplitSeq(strings.ToLower(m[1]), ", ") {
+			if helps.MatchString(name) {
+				w.unknown += name + ", "
+			}
+		}
 	}
 	return w
 }

@@ -37,6 +37,7 @@ func TestWorkersWithUnlikeVersions(t *testing.T) {
 		"and the same plugins":      {fails(mocker), "plugin pytest 6", 0, ""},
 		"a skip for a plugin":       {skips("async def function and no async plugin installed"), "plugin anyio", 1, ""},
 		"an option":                 {fails(option), "option env", 1, `host-w1 ignores "option env"`},
+		"that helps no test":        {fails(option), "mark slow", 0, ""},
 		"that nobody knows":         {fails(option), "option other", 0, ""},
 		"or a fault on the GPU":     {fails(option, "cuda"), "option env", 0, ""},
 		"also with an old Python":   {fails(old, "cuda"), "python 3.10", 0, ""},
