@@ -18,7 +18,7 @@ var (
 	// onePath is an argument that no shell is meant to read: a path, or an option with one.
 	onePath = regexp.MustCompile(`^(-[\w.-]+=)?([\w./+:@%,-]|\{file\}|\{junit\})+$`)
 	// beforeScript is the end of the words before the script of a shell.
-	beforeScript = regexp.MustCompile(`(^|[ /])\w*sh( -\S+( \w+)?)* -\w*c\w*$`)
+	beforeScript = regexp.MustCompile(`(^|[ /])([bd]?a|[kz])?sh( -\S+( \w+)?)* -\w*c\w*$`)
 	// scriptPart is a placeholder, or what a shell reads by other rules than the text around it.
 	scriptPart = regexp.MustCompile(`(?s)\{(files?|junit)\}|\\[^{]|'[^']*'|"([^"\\]|\\.)*"`)
 
@@ -42,7 +42,7 @@ func expand(command, files []string, report string) (args []string) {
 	for i, arg := range command {
 		f := filling{files, report, beforeScript.MatchString(strings.Join(command[:i], " "))}
 		switch {
-		case !f.script && (arg == filesHere || arg == fileHere):
+		case arg == filesHere || arg == fileHere:
 			args = append(args, files...)
 		case !f.script && onePath.MatchString(arg):
 			args = append(args, f.into(arg, asItIs))
