@@ -18,7 +18,7 @@ func (r *testRun) activateThere(ctx context.Context, task *labmesh.Spec) {
 	}
 	at, told := task.Env["VIRTUAL_ENV"]
 	if !told {
-		at = activate(task, r.a.getenv)
+		at = activate(task, r.p.Framework, r.a.getenv)
 	}
 	if !told && at != "" {
 		r.a.note("labmesh: tests run in %s on workers that can read it; with --requirements none they do not", printable(at))
@@ -31,13 +31,13 @@ func (r *testRun) activateThere(ctx context.Context, task *labmesh.Spec) {
 }
 
 // activate names that environment in the env of a task, and returns its path; "" where there is none.
-func activate(task *labmesh.Spec, getenv func(string) string) (at string) {
+func activate(task *labmesh.Spec, framework suiterun.Framework, getenv func(string) string) (at string) {
 	if at = environment.VirtualOnPath(getenv("PATH")); environment.HasPytest(at) {
 		setUnlessGiven(task, "VIRTUAL_ENV", at)
 		return at
 	}
 	vars := environment.ActiveConda(getenv)
-	if at != "" || vars == nil {
+	if at != "" || vars == nil || framework == suiterun.Pytest && !environment.HasPytest(vars["CONDA_PREFIX"]) {
 		return ""
 	}
 	text, _ := json.Marshal(vars) // they are strings

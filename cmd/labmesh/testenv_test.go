@@ -161,7 +161,11 @@ func TestASuiteTakesTheEnvironmentOfTheFirstPython(t *testing.T) {
 	for first, want := range map[string]string{"venv": "/venv", "nothing": "/venv", "bare": "", "conda": "/conda"} {
 		here := map[string]string{"PATH": dir + "/" + first + "/bin:" + dir + "/venv/bin/", "CONDA_PREFIX": dir + "/conda"}
 		var task labmesh.Spec
-		if got := activate(&task, func(name string) string { return here[name] }); strings.TrimPrefix(got, dir) != want || (len(task.Env) == 1) != (want != "") {
+		getenv := func(name string) string { return here[name] }
+		if got := activate(new(labmesh.Spec), suiterun.Pytest, getenv); got == here["CONDA_PREFIX"] {
+			t.Error("a suite of pytest runs in an environment without it")
+		}
+		if got := activate(&task, suiterun.Unittest, getenv); strings.TrimPrefix(got, dir) != want || (len(task.Env) == 1) != (want != "") {
 			t.Errorf("with %s first: %q, %v", first, got, task.Env)
 		}
 	}
