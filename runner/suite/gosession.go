@@ -85,6 +85,9 @@ func (s *goSession) event(e goEvent) {
 	if e.Output != "" {
 		s.c.log.write(e.Output)
 	}
+	if e.Action == "fail" || e.Action == goTimeout || e.Action == "pass" && e.Test == "" {
+		s.c.log.flush() // what was printed may explain a verdict
+	}
 	if e.Action == "build-output" {
 		addTo(s.said.builds, e.ImportPath, e.Output)
 		return
