@@ -37,7 +37,7 @@ func parseGoEvent(line []byte) goEvent {
 }
 
 // usualEvent reads a line whose fields are those that Go writes for tests, in its order. There are four for each subtest and one
-// for each line of output, and package json takes longer to read them than Go to run the tests.
+// for each line of output, and package json takes over twice as long to read them.
 func usualEvent(line string) (e goEvent, ok bool) {
 	rest := fields(line)
 	when := rest.text(`{"Time":`)

@@ -195,6 +195,7 @@ func FuzzEvents(f *testing.F) {
 	f.Add([]byte(`{"e":"importing","id":"a"}` + "\n" + `{"e":"start","id":"a::c"}` + "\n" + `{"e":"timeout","id":"a::c"}` + "\n" + `{"e":"start","id":"a::b"}`))
 	f.Add([]byte(`{"Action":"run","Test":"b"}` + "\n" + `{"Action":"output","Test":"b","Output":"panic: x\n"}` + "\n" + `{"Action":"fail","Test":"b/c"}` + "\n" + `{"Action":"fail","Test":"b","Elapsed":-1}`))
 	f.Add([]byte(`{"e":"missing","id":"a::b"}` + "\n" + `{"e":"error","id":"a","text":"x"}` + "\n" + `{"Action":"pause","Test":"c"}`))
+	f.Add([]byte("FAIL\t\xff [build failed]"))
 	dir := f.TempDir() // one for each would take most of the time
 	f.Fuzz(func(t *testing.T, data []byte) {
 		for _, framework := range []Framework{Pytest, Go} {
