@@ -245,7 +245,6 @@ func (f *testFlags) plan(words, rest []string) (p testPlan, err error) {
 		if f.keyword != "" {
 			return p, usagef("-k: a --command chooses its tests itself: put it in there")
 		}
-		ask.Args = nil
 	}
 	p.Suite, err = detect.Find(ask)
 	return p, err

@@ -21,7 +21,7 @@ type Ask struct {
 	Words     []string // paths, with ::names where only some tests are meant
 	Args      []string // for the framework
 	Framework string   // "" to find out
-	Command   []string // what runs the files, if anything
+	Command   []string // what runs the files, if anything; it has Args in it
 	Keyword   string   // for the framework to choose tests by
 	Bundle    string   // the directory that goes to the workers; "" to find out
 }
@@ -69,7 +69,7 @@ func Find(ask Ask) (p Suite, err error) {
 	switch {
 	case len(ask.Command) > 0:
 		p.Framework = suiterun.Command
-		p.Command, p.Args = slices.Concat(ask.Command, ask.Args), nil
+		p.Command, p.Args = ask.Command, nil
 	case ask.Framework != "":
 		p.Framework = suiterun.Framework(ask.Framework)
 		if !slices.Contains([]suiterun.Framework{suiterun.Pytest, suiterun.Unittest, suiterun.Go}, p.Framework) {
