@@ -48,27 +48,53 @@ func keep(p *planner, q *classQueue) {
 	if len(p.candidates) == 0 {
 		return
 	}
+	list, until := toKeep(p, q)
+	if slices.ContainsFunc(list, func(o opening) bool { return !q.submitter.project.allows(q.class, o.w) }) {
+		return
+	}
+	for _, o := range list {
+		if o.c == nil {
+			continue
+		}
+		o.c.reserved, o.c.until = true, until
+		if p.newest > q.head().Seq {
+			p.overtaken.add(q.head().ID, p.in.Now)
+		}
+	}
+}
+
+// toKeep are the workers to keep free for the head of a queue, and when all of them have room; zero where nobody knows.
+func toKeep(p *planner, q *classQueue) (list []opening, until time.Time) {
 	list, n := openings(p, q), max(q.class.Needs.Nodes, 1)
+	if len(list) == 0 || len(list) < n && len(fitting(p, q.class)) < n {
+		return nil, time.Time{} // it waits for machines to join
+	}
 	slices.SortStableFunc(list, sooner)
 	list = list[:min(n, len(list))]
 	until, known := p.in.Now, len(list) == n
 	for _, o := range list {
 		at, ever := roomAt(p, o.w, q)
 		if !ever {
-			return // it waits for something that no worker can give it
+			return nil, time.Time{} // it waits for something that no worker can give it
 		}
 		if known = known && !at.IsZero(); at.After(until) {
 			until = at
 		}
 	}
-	for _, o := range list {
-		if o.c == nil {
-			continue
-		}
-		if o.c.reserved = true; known {
-			o.c.until = until
+	if !known {
+		return list, time.Time{}
+	}
+	return list, until
+}
+
+// fitting are the workers that take work and fit a class, busy or not.
+func fitting(p *planner, class *state.Class) (list []*labmesh.Worker) {
+	for w := range p.in.View.Workers() {
+		if w.Status == labmesh.WorkerActive && p.takes(w) && p.fits(class, w) {
+			list = append(list, w)
 		}
 	}
+	return list
 }
 
 // openings are those of the workers that may be kept free for the head of a queue. That of a group may be busy now.
@@ -88,8 +114,8 @@ func openings(p *planner, q *classQueue) (list []opening) {
 	for _, c := range p.candidates {
 		free[c.w.ID] = true
 	}
-	for w := range p.in.View.Workers() {
-		if !free[w.ID] && w.Status == labmesh.WorkerActive && p.takes(w) && p.fits(q.class, w) {
+	for _, w := range fitting(p, q.class) {
+		if !free[w.ID] {
 			list = append(list, p.times.opening(w, 0, q.class.Needs.Slots(w.Slots)))
 		}
 	}

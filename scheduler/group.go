@@ -22,7 +22,7 @@ func (q *classQueue) serveGroup(p *planner) bool {
 	if len(group) < len(members) {
 		return p.block(q)
 	}
-	if most := slices.MaxFunc(group, bySlots); q.submitter.project.full(q.class, q.class.Needs.Slots(most.c.w.Slots), len(members)) {
+	if atBound(p, q, slices.MaxFunc(group, bySlots).c.w) {
 		return false
 	}
 	for i, at := range group {

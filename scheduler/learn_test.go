@@ -67,7 +67,7 @@ func TestATaskWaitsForAMachineOnWhichItEndsSooner(t *testing.T) {
 	m.join(fast("slow", 1, 1))
 	m.submit("second", program("train"))
 	m.starts(t, "") // where it takes 8 minutes and not 2
-	_, again := scheduler.Next(m.input())
+	again := scheduler.Next(m.input()).Again
 	if again == 0 {
 		t.Error("nobody looks again")
 	}

@@ -40,6 +40,7 @@ type submitter struct {
 	by      string
 	used    float64
 	queues  classQueues
+	again   bool // the plan has placed one of them that had made way
 }
 
 // add enters a queue under its submitter.
@@ -142,9 +143,9 @@ func (o *order) next() (best *classQueue) {
 // before reports whether the first queue of a submitter goes before that of another one of the project.
 func (s *submitter) before(other *classQueue) bool {
 	a, b := s.queues[0].head(), other.head()
-	switch late := s.queues[0].late != nil; {
-	case late != (other.late != nil):
-		return late
+	switch x, y := s.queues[0].urgency(), other.urgency(); {
+	case x != y:
+		return x > y
 	case a.Spec.Priority != b.Spec.Priority:
 		return a.Spec.Priority > b.Spec.Priority
 	case s.used != other.submitter.used:
@@ -161,6 +162,8 @@ func (p *project) before(own, other *classQueue) bool {
 		return a.Lifted
 	case a.Lifted && a.Spec.Priority != b.Spec.Priority:
 		return a.Spec.Priority > b.Spec.Priority
+	case own.overdue != other.overdue:
+		return own.overdue
 	case p.used != other.submitter.project.used:
 		return p.used < other.submitter.project.used
 	}
@@ -173,6 +176,30 @@ func bounded(s labmesh.ProjectShare) bool { return s.MaxSlots > 0 || s.MaxDevice
 // full reports whether the project has as much of the mesh as it may, and some tasks of a class would be more.
 func (p *project) full(class *state.Class, slots, tasks int) bool {
 	return p.MaxSlots > 0 && p.slots+tasks*slots > p.MaxSlots || p.MaxDevices > 0 && p.devices+tasks*devicesOf(class) > p.MaxDevices
+}
+
+// allows reports whether the project's bounds let a task or group of a class run on such a worker when nothing else of it does.
+func (p *project) allows(class *state.Class, w *labmesh.Worker) bool {
+	idle := project{ProjectShare: p.ProjectShare}
+	return !idle.full(class, class.Needs.Slots(w.Slots), max(class.Needs.Nodes, 1))
+}
+
+// atBound reports whether the head of a queue, on such a worker, would be more than its project may have now.
+// For one that is late the rest of that bound is kept: smaller tasks would take it for ever.
+func atBound(p *planner, q *classQueue, w *labmesh.Worker) bool {
+	own, slots, tasks := q.submitter.project, q.class.Needs.Slots(w.Slots), max(q.class.Needs.Nodes, 1)
+	if !own.full(q.class, slots, tasks) {
+		return false
+	}
+	if p.in.Now.Sub(q.head().Created) > lateAfter && own.allows(q.class, w) {
+		if own.slots+tasks*slots > own.MaxSlots {
+			own.slots = max(own.slots, own.MaxSlots)
+		}
+		if own.devices+tasks*devicesOf(q.class) > own.MaxDevices {
+			own.devices = max(own.devices, own.MaxDevices)
+		}
+	}
+	return true
 }
 
 // placed counts a task that the plan has placed.

@@ -26,6 +26,16 @@ type Input struct {
 
 	// Led is when this leadership began. Silence before it proves nothing.
 	Led time.Time
+
+	// Overtaken is that of the decision before.
+	Overtaken Overtaken
+}
+
+// Decision is a plan, and what the next one needs.
+type Decision struct {
+	Plan      []labmesh.Command
+	Again     time.Duration // when to plan anew though nothing changes; 0 for never
+	Overtaken Overtaken
 }
 
 // Heard is the last word of a worker.
@@ -39,14 +49,12 @@ type Heard struct {
 // Plan places pending tasks on free workers, in the order that [order] gives them. Each task goes to the least full worker that fits,
 // and to the fastest of equally full ones; one that is known to take long goes where it ends soonest. A task that failed on a worker
 // goes to another one, if there is one. The plan ends when nothing fits any more, or at PlanMax commands.
-func Plan(in Input) []labmesh.Command {
-	plan, _ := Next(in)
-	return plan
-}
+func Plan(in Input) []labmesh.Command { return Next(in).Plan }
 
-// Next is a plan, and when to make the next though nothing changes; 0 for never.
-func Next(in Input) (plan []labmesh.Command, again time.Duration) {
+// Next makes a [Plan] for somebody who goes on planning.
+func Next(in Input) Decision {
 	p := newPlanner(in)
+	p.overtaken = in.Overtaken.waiting(in)
 	if p.gather(); len(p.candidates) > 0 || makesWay(in.View) {
 		p.queueUp()
 		p.order.weigh(in.View, in.Now)
@@ -62,9 +70,9 @@ func Next(in Input) (plan []labmesh.Command, again time.Duration) {
 		p.fill()
 	}
 	if in.View.Counts()[labmesh.Pending] == 0 {
-		return p.out, 0
+		return Decision{Plan: p.out}
 	}
-	return p.out, p.again
+	return Decision{p.out, p.again, p.overtaken}
 }
 
 // makesWay reports whether there are tasks that make way for others.
@@ -79,6 +87,7 @@ func makesWay(v state.View) bool {
 func (p *planner) fill() {
 	for q := p.order.next(); q != nil && len(p.out) < PlanMax; q = p.order.next() {
 		if p.serve(q) && q.passed < passedMax && q.advance(p) {
+			q.overdue = overdue(p, q)
 			q.submitter.fix()
 		} else {
 			q.submitter.drop()
@@ -95,7 +104,7 @@ func (p *planner) serve(q *classQueue) bool {
 	if c == nil {
 		return p.block(q)
 	}
-	if q.submitter.project.full(q.class, q.class.Needs.Slots(c.w.Slots), 1) {
+	if atBound(p, q, c.w) {
 		return false
 	}
 	if waitsForFaster(p, q, c.w) {
@@ -129,8 +138,11 @@ type planner struct {
 	candidates []*candidate
 	order      order
 	out        []labmesh.Command
+	newest     uint64 // the highest Seq of the tasks in it
+	overtaken  Overtaken
 	again      time.Duration            // when to plan anew though nothing changes; 0 for never
 	done       map[string]*labmesh.Task // by class, the last task placed in a free slot
+	hurried    map[string]uint64        // by class, the task that was placed before its turn
 	programs   map[*labmesh.Spec]string // names of what the tasks run that this plan places
 	fitter     *fitter                  // of what tasks say in words, and of what is counted; nil before somebody asks
 }
@@ -148,12 +160,12 @@ func (p *planner) look(after time.Duration) {
 
 // queueUp makes a queue of each class in which a task waits that fits a candidate.
 func (p *planner) queueUp() {
-	late := mayBeLate(p.in)
+	late, due := mayBeLate(p.in), p.in.Overtaken.due(p.in)
 	for c := range p.in.View.Live.Classes() {
 		q := p.queueOf(c, p.filesOf(c))
 		if (len(q.fits.list) > 0 || !p.ahead && !p.gaps && makesWay(p.in.View)) && q.advance(p) {
-			if late && !p.ahead {
-				q.hurry(p)
+			if !p.ahead && !p.gaps {
+				q.hurry(p, due[c.ID], late)
 			}
 			p.order.add(q, p.in.View)
 		}
@@ -174,7 +186,7 @@ func (p *planner) filesOf(class *state.Class) string {
 
 // queueOf makes the queue of a class, without its tasks. The first of them starts from a bundle, or from none.
 func (p *planner) queueOf(class *state.Class, bundle string) *classQueue {
-	q := &classQueue{class: class, last: p.done[class.ID], fits: ranking{key: (*candidate).load}}
+	q := &classQueue{class: class, last: p.done[class.ID], skip: p.hurried[class.ID], fits: ranking{key: (*candidate).load}}
 	for i, c := range p.candidates {
 		if !p.fits(class, c.w) {
 			continue
@@ -195,14 +207,24 @@ func (p *planner) queueOf(class *state.Class, bundle string) *classQueue {
 // place takes from a candidate what a task gets there.
 func (p *planner) place(q *classQueue, t *labmesh.Task, c *candidate, g labmesh.Grant) labmesh.PlaceTask {
 	c.give(q.class, &g)
+	p.newest = max(p.newest, t.Seq)
 	if q.submitter != nil {
 		q.submitter.placed(q.class.Needs.Slots(c.w.Slots), len(g.Devices))
+		if madeWay(t) && !q.submitter.again {
+			q.submitter.again = true
+			p.overtaken.behind(p.in, t)
+		}
 	}
 	place := labmesh.PlaceTask{ID: t.ID, Attempt: t.Attempt + 1, Worker: c.w.ID, Ahead: p.ahead, Program: p.program(t.Spec)}
 	if g.MemoryMB > 0 || len(g.Devices) > 0 {
 		place.Grant = &g
 	}
-	if !p.ahead {
+	if q.late != nil {
+		if p.hurried == nil {
+			p.hurried = map[string]uint64{}
+		}
+		p.hurried[q.class.ID] = q.late.Seq
+	} else if !p.ahead {
 		if p.done == nil {
 			p.done = map[string]*labmesh.Task{}
 		}

@@ -55,7 +55,7 @@ func TestWhateverWaitsStarts(t *testing.T) {
 					m.hear(w.ID)
 				}
 				plan := scheduler.Plan(m.input())
-				if again := scheduler.Plan(m.input()); !reflect.DeepEqual(plan, again) {
+				if again := m.plan(); !reflect.DeepEqual(plan, again) {
 					r.Fatalf("of the same input %v and %v", plan, again)
 				}
 				for i, a := range m.apply(plan...) {

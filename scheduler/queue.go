@@ -21,8 +21,9 @@ type classQueue struct {
 	timed   *labmesh.Task // the task of which it is known how long it takes
 	seconds float64       // on a machine of speed 1; 0 where it is short, or nobody knows
 
-	late   *labmesh.Task // goes before all others, see lateAfter
-	passed int           // tasks for which the plan found no place
+	late    *labmesh.Task // goes before all others, see lateAfter
+	overdue bool          // the head does, and before other projects
+	passed  int           // tasks for which the plan found no place
 
 	submitter *submitter // whose tasks they are
 }
@@ -41,6 +42,17 @@ func (q *classQueue) head() *labmesh.Task {
 	return q.buf[0]
 }
 
+// urgency orders queues before their priorities do: the highest goes first.
+func (q *classQueue) urgency() int {
+	switch {
+	case q.overdue:
+		return 2
+	case q.late != nil:
+		return 1
+	}
+	return 0
+}
+
 // mayBeLate reports whether any task came so long ago that it could be late.
 func mayBeLate(in Input) bool {
 	for t := range in.View.Tasks(0) {
@@ -49,13 +61,23 @@ func mayBeLate(in Input) bool {
 	return false
 }
 
-// hurry has a task that is late go next.
-func (q *classQueue) hurry(p *planner) {
+// hurry has a task go next that is overdue, else one that is late. due may be nil.
+func (q *classQueue) hurry(p *planner, due *labmesh.Task, mayBeLate bool) {
 	const priorities = 16
-	t := p.in.View.Live.Oldest(q.class.ID, priorities)
-	if t != nil && t.Seq != q.buf[0].Seq && p.in.Now.Sub(t.Created) > lateAfter {
-		q.late, q.skip = t, t.Seq
+	q.late = due
+	if q.overdue = due != nil && overdue(p, q); !q.overdue {
+		q.late = nil
 	}
+	if q.late == nil && mayBeLate {
+		if t := p.in.View.Live.Oldest(q.class.ID, priorities); t != nil && p.in.Now.Sub(t.Created) > lateAfter {
+			q.late = t
+		}
+	}
+	if q.late == nil || q.late.Seq == q.buf[0].Seq {
+		q.late = nil
+		return
+	}
+	q.skip = q.late.Seq
 }
 
 // advance makes the next task the head, and reports whether there is one.
@@ -190,8 +212,8 @@ func (q classQueues) Len() int      { return len(q) }
 func (q classQueues) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
 func (q classQueues) Less(i, j int) bool {
 	a, b := q[i].head(), q[j].head()
-	if late := q[i].late != nil; late != (q[j].late != nil) {
-		return late
+	if x, y := q[i].urgency(), q[j].urgency(); x != y {
+		return x > y
 	}
 	if a.Spec.Priority != b.Spec.Priority {
 		return a.Spec.Priority > b.Spec.Priority

@@ -24,6 +24,8 @@ type mesh struct {
 	now   time.Time
 	led   time.Time
 	heard map[labmesh.WorkerID]scheduler.Heard
+
+	overtaken scheduler.Overtaken
 }
 
 func newMesh() *mesh {
@@ -33,7 +35,14 @@ func newMesh() *mesh {
 }
 
 func (m *mesh) input() scheduler.Input {
-	return scheduler.Input{View: m.c.View(), Now: m.now, Heard: m.heard, Led: m.led}
+	return scheduler.Input{View: m.c.View(), Now: m.now, Heard: m.heard, Led: m.led, Overtaken: m.overtaken}
+}
+
+// plan makes the next plan, and remembers what a leader does.
+func (m *mesh) plan() []labmesh.Command {
+	d := scheduler.Next(m.input())
+	m.overtaken = d.Overtaken
+	return d.Plan
 }
 
 func (m *mesh) apply(cmds ...labmesh.Command) []labmesh.Answer {
@@ -89,7 +98,7 @@ func (m *mesh) step(t testing.TB) []string {
 	for w := range m.c.View().Workers() {
 		m.hear(w.ID)
 	}
-	plan := scheduler.Plan(m.input())
+	plan := m.plan()
 	for i, a := range m.apply(plan...) {
 		if a.Refused != nil {
 			t.Fatalf("%+v is refused: %s", plan[i], a.Refused)
@@ -197,7 +206,7 @@ func TestALongTaskProvesItsWorker(t *testing.T) {
 	if got := run(); len(got) != 3 {
 		t.Fatalf("at first %v run", got)
 	}
-	_, again := scheduler.Next(m.input())
+	again := scheduler.Next(m.input()).Again
 	if again <= 0 {
 		t.Fatal("nobody looks again")
 	}
@@ -207,7 +216,7 @@ func TestALongTaskProvesItsWorker(t *testing.T) {
 	if got := fmt.Sprint(run()); got != "[long3@a]" {
 		t.Errorf("after %s %s runs too", again, got)
 	}
-	if _, more := scheduler.Next(m.input()); more != 0 {
+	if more := scheduler.Next(m.input()).Again; more != 0 {
 		t.Errorf("another plan is made after %s", more)
 	}
 }

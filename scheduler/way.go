@@ -66,10 +66,14 @@ func newWay(p *planner) *way {
 	return y
 }
 
+// madeWay reports whether the last attempt of a task that has ended made way for another.
+func madeWay(t *labmesh.Task) bool {
+	return len(t.History) > 0 && t.History[len(t.History)-1].Cause == labmesh.CausePreempted
+}
+
 // justBack reports whether a task made way lately and has only begun again.
 func justBack(p *planner, t *labmesh.Task) bool {
-	n := len(t.History)
-	if n == 0 || t.History[n-1].Cause != labmesh.CausePreempted {
+	if !madeWay(t) {
 		return false
 	}
 	rest := wayAgain - p.in.Now.Sub(began(t))
@@ -211,6 +215,7 @@ func (y *way) stop(c choice, q *classQueue) {
 			why.Reason = "task " + string(t.ID) + " goes first"
 		}
 		y.p.out = append(y.p.out, labmesh.RecallTask{ID: r.ID, Attempt: r.Attempt, Recall: why, By: "the leader"})
+		y.p.overtaken.promise(t.ID, y.p.in.Now)
 	}
 	slots := q.class.Needs.Slots(g.w.Slots)
 	g.free = c.slots() - slots

@@ -54,7 +54,7 @@ func TestTheYoungestMakesWayForWhatGoesFirst(t *testing.T) {
 	m.hear("w")
 	m.plans(t, "") // for tasks that go after it, or make way themselves
 	m.submit("urgent", labmesh.Spec{Priority: 9})
-	plan, again := scheduler.Next(m.input())
+	plan, again := m.plan(), scheduler.Next(m.input()).Again
 	if len(plan) > 0 || again == 0 {
 		t.Errorf("at once: %v, and again after %s", plan, again)
 	}

@@ -112,6 +112,7 @@ func (p *placement) place(ctx context.Context) error {
 	var ahead time.Time // when tasks were last placed ahead of slots
 	var tried time.Time // when the last plan was handed in
 	var first string    // what that began with
+	var overtaken scheduler.Overtaken
 	pause := time.NewTimer(time.Hour)
 	defer pause.Stop()
 	for ctx.Err() == nil {
@@ -119,7 +120,9 @@ func (p *placement) place(ctx context.Context) error {
 		in := p.input()
 		plan, again := scheduler.Quarantine(in), time.Duration(0)
 		if len(plan) == 0 {
-			plan, again = scheduler.Next(in)
+			in.Overtaken = overtaken
+			d := scheduler.Next(in)
+			plan, again, overtaken = d.Plan, d.Again, d.Overtaken
 		}
 		wait := time.Duration(0)
 		if allAhead(plan) {

@@ -97,6 +97,7 @@ type run struct {
 	waiting  map[labmesh.TaskID]*Task
 	all      map[labmesh.TaskID]*Task
 	events   events
+	decided  scheduler.Decision // last
 }
 
 // event is a submit, the end of an attempt, or a time to plan.
@@ -178,7 +179,8 @@ func (r *run) take(e event) {
 // plan does what the scheduler says until it says nothing more.
 func (r *run) plan() error {
 	for {
-		plan, again := scheduler.Next(scheduler.Input{View: r.mesh.View(), Now: r.now, Heard: r.heard, Led: epoch})
+		r.decided = scheduler.Next(scheduler.Input{View: r.mesh.View(), Now: r.now, Heard: r.heard, Led: epoch, Overtaken: r.decided.Overtaken})
+		plan, again := r.decided.Plan, r.decided.Again
 		if len(plan) == 0 {
 			if at := r.now.Add(again); again > 0 && !r.look.After(r.now) {
 				r.look = at
