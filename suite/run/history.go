@@ -117,6 +117,7 @@ func (l *link) readNumber(question string) float64 {
 
 // readTimes looks up what the cases took that a condition chooses, and how fast the workers were at them.
 func (l *link) readTimes(only string) history {
+	only += " AND suite IS DISTINCT FROM " + quote(l.cfg.ID) // its first tests run while it is collected
 	sql := fmt.Sprintf(recentTimes, quote(string(l.cfg.Framework)), historyDays, only, historyRuns, speedCases)
 	reply, err := l.cfg.Mesh.Query(l.work, api.QueryRequest{SQL: sql, MaxRows: api.QueryRowsMax})
 	h := history{seconds: make(map[estimate.Work]float64, len(reply.Rows)), speeds: map[labmesh.WorkerID]float64{}, err: err}
