@@ -95,7 +95,7 @@ var mayImport = map[string][]string{
 	"labmesh/report":               {"labmesh", "labmesh/junit", "labmesh/suite"},
 	"labmesh/runner":               {"labmesh", "labmesh/bench", "labmesh/worker", "labmesh/process/cgroup", "labmesh/output", "labmesh/process", "labmesh/process/sandbox", "labmesh/runner/suite", "labmesh/runner/bench", "labmesh/machine/engines", "labmesh/taskconfig", "labmesh/internal/portable"},
 	"labmesh/runner/bench":         {"labmesh", "labmesh/bench", "labmesh/stats", "labmesh/worker", "labmesh/process", "labmesh/output", "labmesh/machine/engines", "labmesh/internal/portable"},
-	"labmesh/runner/suite":         {"labmesh", "labmesh/worker", "labmesh/junit", "labmesh/output", "labmesh/process", "labmesh/suite/cover", "labmesh/internal/portable"},
+	"labmesh/runner/suite":         {"labmesh", "labmesh/worker", "labmesh/junit", "labmesh/output", "labmesh/process", "labmesh/suite/cover", "labmesh/internal/portable", "labmesh/internal/sleep"},
 	"labmesh/saved":                {},
 	"labmesh/scheduler":            {"labmesh", "labmesh/estimate", "labmesh/state", "labmesh/where"},
 	"labmesh/scheduler/policy":     {"labmesh", "labmesh/scheduler", "labmesh/state"},

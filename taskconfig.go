@@ -81,3 +81,15 @@ type Share struct {
 	Part  int `json:"part"`
 	Parts int `json:"parts"`
 }
+
+// WaitsAfter and the id of a case, asked alone of a chunk in a release, is given back as soon as the chunk has run that case and
+// waits for more. Where it does not within WaitsWithin, nothing is. It changes nothing.
+const (
+	WaitsAfter  = "::after "
+	WaitsWithin = time.Second
+)
+
+// AsksWaits reports whether the cases of a release are that question.
+func AsksWaits(cases []string) bool {
+	return len(cases) == 1 && strings.HasPrefix(cases[0], WaitsAfter)
+}

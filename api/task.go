@@ -140,7 +140,7 @@ type CancelReply struct {
 }
 
 // ReleaseRequest is the body of POST /api/tasks/{id}/release: cases of a chunk of a test suite that others
-// shall run. See also [labmesh.NothingMore] and [labmesh.WholeFile].
+// shall run. See also [labmesh.NothingMore], [labmesh.WaitsAfter] and [labmesh.WholeFile].
 type ReleaseRequest struct {
 	Cases []string `json:"cases"`
 }

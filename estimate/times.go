@@ -41,6 +41,17 @@ type Estimate struct {
 	Most    float64 // that any of them took
 }
 
+// Beside is the estimate while new work of the same group has run for so many seconds, and has not ended.
+func (e Estimate) Beside(running float64) float64 {
+	switch e.From {
+	case Own:
+		return e.Seconds
+	case Alike:
+		return max(e.Seconds, (e.Seconds*float64(e.Runs)+running)/float64(e.Runs+1))
+	}
+	return max(e.Seconds, running)
+}
+
 // Times are how long work took, on a machine of speed 1.
 type Times struct {
 	usual  float64

@@ -291,6 +291,9 @@ func TestChunkWaitsForMore(t *testing.T) {
 				go func() {
 					taken := work.Extend(t.Context(), all[1:2], false) // once it has collected
 					time.Sleep(1500 * time.Millisecond)                // longer than a test may take
+					if framework == suite.Pytest && len(work.Release(t.Context(), []string{labmesh.WaitsAfter + all[1]})) != 1 {
+						t.Error("it does not say that it waits")
+					}
 					taken = append(taken, work.Extend(t.Context(), all[2:], false)...)
 					time.Sleep(100 * time.Millisecond)
 					over = time.Now()

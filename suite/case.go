@@ -60,6 +60,9 @@ type Options struct {
 	Overhead float64 // seconds that a chunk takes besides its cases, until it is known; 0 for a usual one
 	Start    float64 // seconds that each file of a chunk takes before its first case, where nobody knows; 0 where files have no start of their own
 
+	// Collection is how many seconds it took to collect the cases. A chunk that began before they were known is ready after that.
+	Collection float64
+
 	// Setups are the seconds that files, and classes as file::Class, take to set up and tear down in each interpreter that runs some of their cases.
 	Setups map[string]float64
 
@@ -97,6 +100,7 @@ type Order struct {
 	Why      string   // of a withdrawal
 	Release  ChunkID  // when there is neither; [Queue.Released] is to be told what came of it
 	Extend   ChunkID  // when there is none of these; [Queue.Extended] is to be told
+	Watch    ChunkID  // is asked as for a Release; only an answer that is not empty is for [Queue.Released]
 	Cases    []string // their ids: cases to give back, or to run after all that it has
 }
 

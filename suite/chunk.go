@@ -14,6 +14,7 @@ type chunk struct {
 	Chunk
 	opening
 	worker   *worker
+	end      lastCase
 	items    []*item
 	left     map[*item]float64 // those without a record, with what was estimated
 	starts   map[int]float64   // of the files that it has not come to, by their groups, where each has one
@@ -37,6 +38,9 @@ type opening struct {
 	blind   bool  // it did
 	share   Share // with this
 	strange int   // its records of cases that nobody had collected
+
+	collection float64 // seconds of its start that are over at its first progress
+	answers    bool    // it has collected the cases
 }
 
 // newChunk makes a chunk of items. They are in the order in which they were collected: what one leaves behind may matter to another.
@@ -84,11 +88,15 @@ func (c *chunk) guess(times *estimate.Times, now time.Time) {
 		return
 	}
 	c.guessed, c.rest = now, 0
+	at, sofar := c.next(), c.running(0, now)
 	for it := range c.left {
 		if it.reported == c {
 			continue
 		}
-		it.guess = it.estimate(times).Seconds
+		e := it.estimate(times)
+		if it.guess = e.Seconds; c.starts == nil && it.file == at.file && at.Case.Seconds == 0 {
+			it.guess = e.Beside(sofar)
+		}
 		c.left[it] = it.guess
 		c.rest += it.guess
 	}
@@ -102,21 +110,39 @@ func (c *chunk) guess(times *estimate.Times, now time.Time) {
 // is believed to take its time, where that is known: what follows must be there when it ends.
 func (c *chunk) wall(now time.Time) float64 {
 	rest := max(c.rest, 0) / c.worker.Speed()
-	if c.idle() {
-		return 0
+	if c.idle() || c.waits() {
+		return max(c.progress.Sub(now).Seconds(), 0)
 	}
 	if c.started.IsZero() {
 		return rest + c.worker.start.Seconds
 	}
 	if c.seen == 0 {
-		rest += c.worker.start.Seconds
+		rest += c.starting(c.worker)
 	}
 	since := now.Sub(c.progress).Seconds()
-	if len(c.left) == 1 && c.knows() {
-		return math.Abs(rest - since)
+	switch {
+	case len(c.left) > 1 && c.starts == nil && c.running(0, now) > longCase:
+		return max(rest-since, c.afterLong(now))
+	case len(c.left) != 1 || !c.knows():
+		return max(rest-since, since)
 	}
-	return max(rest-since, since)
+	return math.Abs(rest - since)
 }
+
+// longCase is after how many seconds without a record a chunk is thought to be at one case. Those of quick ones come in batches.
+const longCase = 0.25
+
+// afterLong is how many seconds a chunk takes that is at such a case. What follows takes no less for it.
+func (c *chunk) afterLong(now time.Time) float64 {
+	at, more := c.next(), c.running(0, now)
+	if at != nil && at.sure {
+		more = math.Abs(more - c.left[at])
+	}
+	return (more + c.rest - c.left[at]) / c.worker.Speed()
+}
+
+// starting is how many seconds a chunk takes from its first progress until its first case.
+func (o *opening) starting(w *worker) float64 { return max(w.start.Seconds-o.collection, 0) }
 
 // idle reports whether a chunk has run all it had: it ends, or waits for more.
 func (c *chunk) idle() bool { return c.blind && len(c.left) == 0 && !c.started.IsZero() }
@@ -146,6 +172,9 @@ func (c *chunk) knows() bool {
 // extend has a chunk under way run what more has: that costs no start.
 func (c *chunk) extend(more *chunk, now time.Time) Order {
 	o := Order{Extend: c.ID}
+	if (c.idle() || c.waits()) && now.After(c.progress) {
+		c.progress = now
+	}
 	for _, it := range more.items {
 		c.left[it] = more.left[it]
 		o.Cases = append(o.Cases, it.Case.ID)
@@ -199,9 +228,12 @@ func (c *chunk) running(start float64, now time.Time) float64 {
 	if c.started.IsZero() || len(c.left) == 0 {
 		return 0
 	}
+	if c.waits() {
+		now = c.end.over
+	}
 	since := now.Sub(c.progress).Seconds() - startsSlow*start
 	if c.seen == 0 {
-		since -= c.worker.start.Seconds
+		since -= c.starting(c.worker)
 	}
 	return max(since, 0) * c.worker.Speed()
 }
@@ -238,6 +270,16 @@ func (u *underway) stalled(now time.Time) (id string) {
 	return id
 }
 
+// needless reports whether nothing is out but chunks that still collect the suite, and have no part of it.
+func (u *underway) needless() bool {
+	for _, c := range u.chunks {
+		if !c.blind || c.share != Nothing || c.answers || len(c.items)+c.seen > 0 {
+			return false
+		}
+	}
+	return len(u.chunks) < int(u.last) // one has come to its end
+}
+
 // busy reports whether each slot of a worker has a chunk that has begun.
 func (u *underway) busy(w *worker) bool { return u.begun(w) >= w.slots }
 
@@ -266,7 +308,7 @@ func (c *chunk) dismiss() Order {
 // dismiss lets chunks end that are about to have run all they had, where there is nothing more: no other is to leave them anything.
 func (u *underway) dismiss(now time.Time) (orders []Order) {
 	for _, c := range u.chunks {
-		if !c.asked.IsZero() || c.ahead() >= spareLeast && c.wall(now) > 2*divideWorth {
+		if !c.asked.IsZero() || c.ahead() >= spareLeast && (!c.knows() || c.wall(now) > 2*divideWorth) {
 			return nil // what comes back is for them
 		}
 	}

@@ -53,6 +53,7 @@ func BenchmarkMakespan(b *testing.B) {
 		{"usual", 20, 400, 60, 0.5, even[:3], 0},
 		{"unequal machines", 20, 400, 60, 0.5, uneven, 0},
 		{"costly imports", 20, 400, 30, 4, even[:3], 0},
+		{"costly imports, few tests", 8, 8, 12, 4, even[:2], 0},
 	} {
 		for _, known := range []bool{false, true} {
 			name := c.name + ", first run"
@@ -71,8 +72,8 @@ func BenchmarkMakespan(b *testing.B) {
 							list[k].Seconds = truths[list[k].ID].seconds * math.Exp(0.2*math.Sin(float64(k*k)))
 						}
 					}
-					m := &model{q: suite.New(list, suite.Options{Overhead: 0.8 * c.start, Divisible: true}), cases: truths,
-						workers: machines(c.start, c.speeds...), latency: 0.02, ahead: c.start + 0.05, files: c.files}
+					m := &model{q: suite.New(list, suite.Options{Overhead: 0.8 * c.start, Collection: c.start, Divisible: true}), cases: truths,
+						workers: machines(c.start, c.speeds...), latency: 0.02, ahead: c.start + 0.05, collection: c.start, files: c.files}
 					for _, w := range m.workers {
 						if w.overhead = c.start / w.speed; known {
 							w.Worker.Speed = w.speed

@@ -20,16 +20,17 @@ type model struct {
 	workers []*machine
 	latency float64 // seconds from an order to its start, and from what happens to word of it
 
-	now     float64
-	agenda  agenda
-	chunks  map[suite.ChunkID]*running
-	last    *running // the one that ended last
-	starts  int
-	runs    map[string]int // recorded runs of each case
-	maxSecs float64        // gives up after
-	files   int            // of the suite, for what begins while it is collected
-	part    bool           // of which nobody runs anything before
-	ahead   float64        // seconds before now 0 when that began
+	now        float64
+	agenda     agenda
+	chunks     map[suite.ChunkID]*running
+	last       *running // the one that ended last
+	starts     int
+	runs       map[string]int // recorded runs of each case
+	maxSecs    float64        // gives up after
+	files      int            // of the suite, for what begins while it is collected
+	part       bool           // of which nobody runs anything before
+	ahead      float64        // seconds before now 0 when that began
+	collection float64        // what the queue is told of that
 	// mood says which of more cases a chunk takes on, and whether its answer is lost; nil for all
 	mood func(more []string) ([]string, error)
 	// start is what each file of a chunk takes before its first case, at speed 1; nil for nothing
@@ -72,6 +73,7 @@ type running struct {
 	opened   bool
 	patience float64 // seconds for which it waits for more when it has run all it had
 	waits    bool
+	after    string // the case after which it has waited last
 }
 
 // patience is as PATIENCE_LEAST in runner/suite/plugin/labmesh_events.py.
@@ -214,13 +216,17 @@ func (m *model) open() {
 		}
 		m.chunks[r.ID] = r
 		w.busy = append(w.busy, r)
-		m.q.Started(r.ID, m.clock())
+		m.q.Started(r.ID, m.clock().Add(-time.Duration(m.collection*float64(time.Second))))
 		m.in(max(w.overhead-m.ahead, 0), func() { m.step(r) })
 	}
 }
 
 func (m *model) ask() {
 	for _, o := range m.q.Next(m.clock()) {
+		if o.Watch != 0 {
+			m.watch(m.chunks[o.Watch], o.Cases, m.now+labmesh.WaitsWithin.Seconds())
+			continue
+		}
 		if o.Release != 0 {
 			r := m.chunks[o.Release]
 			m.in(m.latency, func() {
@@ -272,6 +278,17 @@ func (m *model) ask() {
 	}
 }
 
+// watch says when a chunk waits after a case, until some time.
+func (m *model) watch(r *running, asked []string, until float64) {
+	m.in(0.02, func() {
+		if asked[0] == labmesh.WaitsAfter+r.after {
+			m.in(m.latency, func() { m.q.Released(r.ID, asked, nil, m.clock()) })
+		} else if m.now < until {
+			m.watch(r, asked, until)
+		}
+	})
+}
+
 // begin starts what waits on a machine with a free slot.
 func (m *model) begin(w *machine) {
 	w.line = slices.DeleteFunc(w.line, func(r *running) bool { return r.over })
@@ -318,8 +335,14 @@ func (m *model) step(r *running) {
 		r.file, start = c.File, m.start(c.File)/r.at.speed
 		m.begins++
 	}
-	m.in(start+took, func() {
+	var ended func()
+	ended = func() {
 		if r.over {
+			return
+		}
+		if r.done+1 == len(r.Cases) && r.patience > 0 { // what is torn down depends on the next case
+			r.patience, r.after = r.patience-0.01, c.ID
+			m.in(0.01, ended)
 			return
 		}
 		tc := labmesh.TestCase{File: c.File, Name: c.Name, Params: c.Params, Verdict: labmesh.TestPassed, Seconds: took + t.setup, Try: r.Try}
@@ -337,7 +360,8 @@ func (m *model) step(r *running) {
 		m.q.Recorded(r.ID, r.src, r.done, []labmesh.TestCase{tc}, m.clock()) // sent twice
 		r.done++
 		m.in(again, func() { m.step(r) })
-	})
+	}
+	m.in(start+took, ended)
 }
 
 func (m *model) end(r *running, e suite.End) {

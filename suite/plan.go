@@ -219,7 +219,7 @@ func (p *plan) rest() float64 { return p.work / p.speed }
 // ways are how a slot can have more to run: by the interpreter that it has, and by a fresh one, which can also run what comes earlier in
 // the suite than all that the other had.
 func (s slot) ways() []slot {
-	if !s.grows() {
+	if !s.grows() || s.soon && s.last.lingers && !s.last.waits() { // its last case may take minutes
 		return []slot{s}
 	}
 	fresh := s

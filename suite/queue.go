@@ -136,6 +136,7 @@ func (q *Queue) Next(now time.Time) (orders []Order) {
 	if len(orders) == 0 && !q.backlog.more() {
 		orders = q.out.dismiss(now)
 	}
+	orders = append(orders, q.out.watch(now)...)
 	if q.verdicts.stopped != "" || len(q.workers) == 0 || !q.backlog.more() {
 		return orders
 	}
@@ -172,10 +173,14 @@ func (q *Queue) hand(c *chunk, now time.Time) {
 	q.backlog.take(c.items, c.ID)
 }
 
-// Started says that a chunk began to run.
+// Started says when a chunk began to run.
 func (q *Queue) Started(id ChunkID, now time.Time) {
 	if c := q.out.chunks[id]; c != nil && c.started.IsZero() {
 		c.started, c.progress = now, now
+		if c.blind {
+			c.collection = q.opts.Collection
+			c.progress = now.Add(time.Duration(c.collection * float64(time.Second)))
+		}
 	}
 }
 
@@ -282,6 +287,11 @@ func (q *Queue) Released(id ChunkID, cases []string, err error, now time.Time) {
 	if c == nil {
 		return // it has ended: what it did not run waits already
 	}
+	if labmesh.AsksWaits(cases) {
+		c.end.heard(cases[0][len(labmesh.WaitsAfter):], now)
+		return
+	}
+	c.answers = c.answers || err == nil && !c.started.IsZero()
 	switch c.asked = (time.Time{}); {
 	case err != nil:
 		c.keeps = now.Add(keepsLong)
@@ -374,9 +384,12 @@ func (q *Queue) Stopped() string { return q.verdicts.stopped }
 // Out lists the chunks that were handed out and have not ended.
 func (q *Queue) Out() []ChunkID { return q.out.ids() }
 
-// Done reports whether there is nothing more to do or to wait for.
+// Done reports whether there is nothing more to do or to wait for. What is out then is to be cancelled.
 func (q *Queue) Done() bool {
-	return len(q.out.chunks) == 0 && (q.verdicts.stopped != "" || !q.backlog.more())
+	if q.verdicts.stopped != "" {
+		return len(q.out.chunks) == 0
+	}
+	return !q.backlog.more() && (len(q.out.chunks) == 0 || q.out.needless())
 }
 
 // Counts is how the suite stands.

@@ -16,9 +16,15 @@ const (
 	spareLeast = 2
 	// divideWorth is how many seconds sooner all must be over for it.
 	divideWorth = 0.1
+	// wholeBelow is how many seconds a suite may take that stays in one interpreter, as at home.
+	wholeBelow = 0.5
+	// A fresh interpreter must gain what it takes to start; where that is above startWorth seconds, half of it.
+	startWorth = 1.0
 	// balanceAfter is how long a chunk has waited for its slot, at least, before it is taken back for that.
 	balanceAfter = 300 * time.Millisecond
 	releaseWait  = 5 * time.Second // for an answer
+	// movesMax is how often that happens to a case. After the first time it is only for a slot that is free now.
+	movesMax = 3
 	// keepsAfter is how long a chunk that gave nothing is not asked again, keepsLong one that could not answer.
 	keepsAfter = time.Second
 	// keepsBriefly is for one that gave some: they may come back to it.
@@ -178,13 +184,14 @@ func (r rebalance) leave(from, to *slot, slots []slot) (o Order, ok bool) {
 		return o, false
 	}
 	if c.started.IsZero() {
+		stays := func(it *item) bool { return it.moves >= movesMax || it.moves > 0 && to.free > wallLeast }
 		if r.now.Sub(c.handed) < balanceAfter || seconds < to.w.start.Seconds*from.w.Speed() || !r.q.out.busy(c.worker) ||
-			slices.ContainsFunc(c.items, func(it *item) bool { return it.moved }) || !slices.ContainsFunc(c.items, to.w.can) {
+			slices.ContainsFunc(c.items, stays) || !slices.ContainsFunc(c.items, to.w.can) {
 			return o, false
 		}
 		c.recalled = true
 		for _, it := range c.items {
-			it.moved = true
+			it.moves++
 		}
 		return Order{Withdraw: c.ID, Why: "another worker is free"}, true
 	}
@@ -194,6 +201,9 @@ func (r rebalance) leave(from, to *slot, slots []slot) (o Order, ok bool) {
 	var items []*item
 	over := max(overPart*(1+to.w.Speed()/from.w.Speed()), 1) // even so the idle slot ends first
 	whole := c.blind && c.share == all
+	if whole && !c.lingers && from.free < wholeBelow {
+		return o, false
+	}
 	if whole && to.grows() && seconds > growLeast {
 		items = r.plan.parts.leave(c, c.beyond(from.free*from.w.Speed()/float64(keepPart*len(slots)), to, r.plan.urgent), to)
 	}
@@ -203,7 +213,7 @@ func (r rebalance) leave(from, to *slot, slots []slot) (o Order, ok bool) {
 	if len(items) == 0 {
 		items = r.plan.parts.leave(c, c.later(seconds, over, to), to)
 	}
-	if len(items) == 0 || !to.grows() && c.takes(items)/from.w.Speed() < max(divideWorth, to.start()) {
+	if len(items) == 0 || !to.grows() && c.takes(items)/from.w.Speed() < max(divideWorth, min(to.start(), max(startWorth, to.start()/2))) {
 		return o, false
 	}
 	c.asked = r.now

@@ -33,7 +33,7 @@ type item struct {
 	guess   float64            // estimated seconds at speed 1
 	bond    float64            // seconds that are set up twice where it runs in another interpreter than the case before it
 	sure    bool               // the estimate comes from its own history
-	moved   bool               // it was taken back from a chunk that waited, for another worker: once is enough
+	moves   uint8              // how often it was taken back from a chunk that waited, for another worker
 	gauge   bool               // the estimate is good enough to tell a worker's speed by
 	urged   bool               // it was to come next in its chunk
 	strange bool               // nobody had collected it when its record came

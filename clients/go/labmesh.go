@@ -318,6 +318,8 @@ const (
 	TooLarge            = now.TooLarge
 	Unavailable         = now.Unavailable
 	UsePeriod           = now.UsePeriod
+	WaitsAfter          = now.WaitsAfter
+	WaitsWithin         = now.WaitsWithin
 	WebhookDropped      = now.WebhookDropped
 	WebhookSet          = now.WebhookSet
 	WebhooksMax         = now.WebhooksMax
@@ -332,6 +334,7 @@ const (
 
 // What github.com/labmesh/labmesh has, by the same names.
 var (
+	AsksWaits      = now.AsksWaits
 	DecodeCommand  = now.DecodeCommand
 	DecodeCommands = now.DecodeCommands
 	DecodeEntry    = now.DecodeEntry

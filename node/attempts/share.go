@@ -18,6 +18,7 @@ import (
 const (
 	releaseBytes    = 2 * api.ReleaseBytesMax // of a request: names may take twice their length in JSON
 	releaseAnswer   = 2 * time.Second         // for a worker to say what it gives back
+	releasesAtOnce  = 512                     // one may be open for each slot, see [labmesh.WaitsAfter]
 	collectedAnswer = 20 * time.Second        // for it to have collected a suite; who asks may ask again
 	collectedBytes  = 256 << 20
 )
@@ -45,7 +46,7 @@ type collectedRequest struct {
 
 // ServeReleases gives back parts of what runs here, or takes some on.
 func (a *Attempts) ServeReleases(ctx context.Context) error {
-	return rpc.ServeUpTo(ctx, a.cfg.Host.Streams(rpc.ReleaseProtocol), rpc.AtOnce, releaseBytes, func(ctx context.Context, c net.Conn, req releaseRequest) error {
+	return rpc.ServeUpTo(ctx, a.cfg.Host.Streams(rpc.ReleaseProtocol), releasesAtOnce, releaseBytes, func(ctx context.Context, c net.Conn, req releaseRequest) error {
 		parts, err := a.localRelease(ctx, req)
 		if err != nil {
 			return rpc.Answer(c, releaseReply{Refused: rpc.Refusal(err)})

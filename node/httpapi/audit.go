@@ -37,7 +37,7 @@ type done struct {
 	caller Caller
 	target string
 	count  int
-	kept   bool // it is on record
+	kept   bool // it is on record, or needs none
 }
 
 type doneKey struct{}

@@ -275,6 +275,7 @@ func (a *taskAPI) release(w http.ResponseWriter, r *http.Request, c Caller) erro
 	if err != nil {
 		return err
 	}
+	doneOf(r).kept = labmesh.AsksWaits(req.Cases) // that changes nothing
 	released, err := a.chunks.Release(r.Context(), id, req.Cases)
 	if err != nil {
 		return rename(err, taskNotFound)

@@ -9,10 +9,12 @@ import (
 	"io"
 	"os"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/internal/portable"
+	"github.com/labmesh/labmesh/internal/sleep"
 )
 
 // releasedName is the file, beside the plans, with what has changed in the work of a chunk since it began. Each line is
@@ -38,11 +40,23 @@ type division struct {
 	c       *chunk
 	asked   chan change
 	written int64 // bytes of the file of changes
+
+	after atomic.Value // the id of the last case after which the interpreter has waited for more
 }
 
 // Release gives back those of cases that the chunk has not begun, for others to run.
 func (d *division) Release(ctx context.Context, cases []string) []string {
-	return d.ask(change{ctx: ctx, cases: cases})
+	if !labmesh.AsksWaits(cases) {
+		return d.ask(change{ctx: ctx, cases: cases})
+	}
+	ctx, cancel := context.WithTimeout(ctx, labmesh.WaitsWithin)
+	defer cancel()
+	for d.after.Load() != cases[0][len(labmesh.WaitsAfter):] {
+		if !sleep.For(ctx, pollEvery) {
+			return nil
+		}
+	}
+	return cases
 }
 
 // Extend has the chunk run cases besides its own, where its interpreter knows the whole suite and has not come to its end.
@@ -83,6 +97,9 @@ func (d *divider) take(g change) {
 
 // look answers the open request, once the tests of the interpreter have been collected.
 func (d *divider) look() {
+	if d.s != nil && d.s.waits() {
+		d.s.c.work.after.Store(d.s.running)
+	}
 	switch {
 	case d.open == nil:
 	case d.s.done || d.open.ctx.Err() != nil:

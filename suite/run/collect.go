@@ -62,6 +62,8 @@ type collector struct {
 	late     chan *told         // all that the collection found, when it has also built packages without tests; nil where nobody waits for that
 	builders []labmesh.WorkerID // that were asked to build these after the first could not
 	overhead float64            // seconds that a chunk is thought to take besides its cases
+	took     time.Duration      // for an opening to collect them
+	more     []labmesh.WorkerID // the slots that are to have openings if that takes long
 	waiting  string             // why nothing is collected yet
 }
 
@@ -106,7 +108,7 @@ func (c *collector) collectBy(ctx context.Context, id labmesh.TaskID) (*told, er
 	defer tick.Stop()
 	asked := time.Now()
 	done := ctx.Done()
-	var leave <-chan time.Time
+	var slow, leave <-chan time.Time
 	look := func() (over bool, err error) {
 		t, err := c.link.cfg.Mesh.Task(c.link.work, id)
 		if err != nil {
@@ -121,8 +123,12 @@ func (c *collector) collectBy(ctx context.Context, id labmesh.TaskID) (*told, er
 			}
 			submitted = true
 		}
-		c.ask()
+		if c.ask(); slow == nil && c.collecting() {
+			slow = time.After(slowCollection)
+		}
 		select {
+		case <-slow:
+			c.widen()
 		case <-alone:
 			alone = nil
 		case t := <-c.tells:
@@ -140,7 +146,8 @@ func (c *collector) collectBy(ctx context.Context, id labmesh.TaskID) (*told, er
 			if submitted {
 				c.link.cancel(id, "the tests are known")
 			}
-			c.overhead, t.By = overhead(time.Since(t.by.begun)), t.by.worker
+			c.took = time.Since(t.by.begun)
+			c.overhead, t.By = overhead(c.took), t.by.worker
 			return t, nil
 		case ev := <-c.link.events:
 			if ev.Task != nil && ev.Task.ID == id && ev.Type == labmesh.TaskStarted {

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -13,6 +14,8 @@ const requestBytesMax = 100 << 10
 
 // collectsAfter is how long a chunk has taken to refuse cases that has not collected its suite yet. Others refuse at once.
 const collectsAfter = time.Second
+
+var errCollects = errors.New("it still collects the suite")
 
 // requests are cases in as many parts as it takes to ask a chunk about them.
 func requests(cases []string) (parts [][]string) {

@@ -328,7 +328,13 @@ func (m *fakeMesh) Release(_ context.Context, id labmesh.TaskID, cases []string)
 	}
 	t := m.tasks[id]
 	if t != nil && slices.Contains(cases, labmesh.NothingMore) {
+		if !m.collects(t, time.Now().Add(2*time.Second)) {
+			return api.ReleaseReply{ID: id}, nil
+		}
 		t.over = true
+		return api.ReleaseReply{ID: id}, nil
+	}
+	if strings.HasPrefix(cases[0], labmesh.WaitsAfter) { // as an older worker
 		return api.ReleaseReply{ID: id}, nil
 	}
 	if t == nil || t.next == 0 || t.next >= len(t.cases) {
@@ -348,16 +354,22 @@ func (m *fakeMesh) Release(_ context.Context, id labmesh.TaskID, cases []string)
 	return reply, nil
 }
 
+// collects waits until a task has collected its suite and can answer, or until some time.
+func (m *fakeMesh) collects(t *fakeTask, until time.Time) (inTime bool) {
+	for t != nil && t.Status == labmesh.Running && t.next == 0 && time.Now().Before(until) {
+		m.mu.Unlock()
+		time.Sleep(10 * time.Millisecond)
+		m.mu.Lock()
+	}
+	return time.Now().Before(until)
+}
+
 func (m *fakeMesh) Extend(_ context.Context, id labmesh.TaskID, req api.ExtendRequest) (api.ExtendReply, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	reply := api.ExtendReply{ID: id}
 	t := m.tasks[id]
-	for t != nil && t.Status == labmesh.Running && t.next == 0 { // it answers when it has collected
-		m.mu.Unlock()
-		time.Sleep(10 * time.Millisecond)
-		m.mu.Lock()
-	}
+	m.collects(t, time.Now().Add(time.Hour))
 	switch {
 	case m.keeps:
 		return reply, labmesh.Refuse(labmesh.NotFound, "there is nothing at /api/tasks/%s/extend", id)

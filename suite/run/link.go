@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/labmesh/labmesh"
@@ -38,6 +39,8 @@ type link struct {
 	events chan api.Event
 	gaps   chan struct{} // events may have been missed
 	failed chan error    // of a submit, or the feed: the run cannot go on
+
+	ending atomic.Bool // what is out is cancelled, and nothing is to take its place
 }
 
 // feed passes the events of the mesh on to the loop, for as long as there is

@@ -140,6 +140,9 @@ func (r *runner) over() bool {
 	if r.others.awaited(r.collector.overhead, lacking) {
 		return false
 	}
+	if len(r.chunks) > 0 && min(time.Since(r.others.done), time.Since(r.others.heard)) < tickEvery/2 {
+		return false // one that has collected the suite says so now, and ends by itself
+	}
 	if names := r.others.silent(lacking); names != "" {
 		r.cfg.Note("labmesh: not waited for: %s, to say which tests are only there; --worker, --hardware or --tag has a suite wait", names)
 	}

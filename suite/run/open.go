@@ -5,11 +5,19 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/api"
 	"github.com/labmesh/labmesh/suite"
+)
+
+// When a suite with few files has been collected for slowCollection, up to slotsForFile slots for each begin too.
+const (
+	slowCollection = 700 * time.Millisecond
+	slotsForFile   = 4
 )
 
 // opening is a part of the suite that a worker has begun with before the cases were known.
@@ -19,6 +27,7 @@ type opening struct {
 	share  suite.Share
 	begun  time.Time // when there was word that it has begun
 	mute   bool      // it does not tell what the cases are, or not any more
+	lists  bool      // it is asked which tests its worker has
 }
 
 // told is what an opening has found in the suite on the way to its share.
@@ -62,10 +71,55 @@ func (c *collector) open() {
 	if cfg.TestFiles > 0 && len(slots) > 1 {
 		busy := int(c.link.readNumber(fmt.Sprintf(slotsBusy, cfg.TestFiles)))
 		c.begin(slots, suite.Openings(len(slots), cfg.TestFiles, busy, part), max(cfg.TestFiles, busy))
+		if busy == 0 && (len(cfg.Paths) != 1 || !strings.Contains(cfg.Paths[0], "::")) {
+			busy = slotsForFile * cfg.TestFiles
+		}
+		if len(c.opened) == 1 {
+			slots = eachFirst(slots)
+		}
+		c.more = slots[:min(busy, len(slots))]
 	}
 	if len(c.opened) == 1 { // it may be over soon
-		c.others.ask(c.opened[0].worker, nil)
+		c.others.ask(c.opened[0].worker, c.openOthers())
 	}
+}
+
+// eachFirst puts one slot of each worker before all second ones.
+func eachFirst(slots []labmesh.WorkerID) []labmesh.WorkerID {
+	var first, rest []labmesh.WorkerID
+	for i, id := range slots {
+		if i > 0 && id == slots[i-1] {
+			rest = append(rest, id)
+		} else {
+			first = append(first, id)
+		}
+	}
+	return append(first, rest...)
+}
+
+// openOthers has workers that are asked for their tests collect them in openings: else they would import all again to run some.
+func (c *collector) openOthers() map[labmesh.WorkerID]labmesh.TaskID {
+	by := map[labmesh.WorkerID]labmesh.TaskID{}
+	for i := 1; i < min(len(c.more), askedAlike+1) && !slices.Contains(c.more[:i], c.more[i]); i++ {
+		o := c.beside()
+		o.lists, by[o.worker] = true, o.id
+	}
+	return by
+}
+
+// widen has more slots collect a suite whose imports prove slow. One that is not needed is not waited for.
+func (c *collector) widen() {
+	for c.collecting() && len(c.opened) < len(c.more) {
+		c.beside()
+	}
+}
+
+// beside submits one more opening, which runs only what it is given.
+func (c *collector) beside() *opening {
+	n := len(c.opened)
+	c.begin(c.more, slices.Repeat([]suite.Share{suite.Nothing}, n+1), len(c.more))
+	c.opened[n].mute = true
+	return c.opened[n]
 }
 
 // begin submits an opening for each share that has none yet. There seems to be work for so many interpreters.
@@ -159,12 +213,27 @@ func (c *collector) behind() {
 
 // shut cancels the openings of a suite that does not go on.
 func (c *collector) shut() {
-	ctx, cancel := context.WithTimeout(c.link.work, orderlyEnd)
-	defer cancel()
+	var ids []labmesh.TaskID
 	for _, o := range c.opened {
-		_, err := c.link.cfg.Mesh.Cancel(ctx, o.id, "the suite does not go on")
+		ids = append(ids, o.id)
+	}
+	c.link.cancelNow(ids, "the suite does not go on")
+}
+
+// cancelNow cancels the last tasks of a suite, and returns when the mesh has heard.
+func (l *link) cancelNow(ids []labmesh.TaskID, why string) {
+	l.ending.Store(true)
+	ctx, cancel := context.WithTimeout(l.work, orderlyEnd)
+	defer cancel()
+	errs := make([]error, len(ids))
+	var asking sync.WaitGroup
+	for i, id := range ids {
+		asking.Go(func() { _, errs[i] = l.cfg.Mesh.Cancel(ctx, id, why) })
+	}
+	asking.Wait()
+	for i, err := range errs {
 		if reason := labmesh.ReasonOf(err); err != nil && reason != labmesh.NotFound && reason != labmesh.Invalid { // it was not taken, or has ended
-			c.link.cfg.Note("labmesh: cancel %s: %v", o.id, err)
+			l.cfg.Note("labmesh: cancel %s: %v", ids[i], err)
 		}
 	}
 }

@@ -34,6 +34,7 @@ type others struct {
 	lists []suite.List                        // that are known, from the first on
 	brief []labmesh.WorkerID                  // whose opening ended before anybody had collected the suite
 	news  chan listed
+	heard time.Time // when the last list came
 	done  time.Time // when nothing else was left to do
 }
 
@@ -93,6 +94,9 @@ func (o *others) hear(by labmesh.WorkerID, opening, id labmesh.TaskID) {
 			return
 		}
 	}
+	if o.link.ending.Load() {
+		return
+	}
 	l := listed{err: o.link.submitCollection(id, by, false)}
 	if l.err == nil {
 		l.List, l.err = o.link.awaitList(id, begins)
@@ -116,6 +120,7 @@ func (o *others) take(l listed) bool {
 	if l.By == o.lists[0].By {
 		return false // it was asked before it came first
 	}
+	o.heard = time.Now()
 	o.add(l.List)
 	return true
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -84,7 +85,7 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 		})
 	}
 	f := &fleet{link: l, fitted: l.began, fits: map[labmesh.WorkerID]fit{}, heard: map[labmesh.WorkerID]int{}, able: map[labmesh.WorkerID]bool{}}
-	o := &others{link: l, fleet: f, news: make(chan listed), asked: map[labmesh.WorkerID]labmesh.TaskID{}, begun: map[labmesh.WorkerID]bool{}}
+	o := &others{link: l, fleet: f, news: make(chan listed, askedMost), asked: map[labmesh.WorkerID]labmesh.TaskID{}, begun: map[labmesh.WorkerID]bool{}}
 	r := &runner{
 		cfg: &cfg, link: l, fleet: f, others: o, collector: &collector{link: l, fleet: f, others: o, tells: make(chan *told)},
 		chunks: map[labmesh.TaskID]*task{}, byID: map[suite.ChunkID]*task{}, agreed: make(chan agreed), shares: map[labmesh.WorkerID]Share{}, told: map[string]bool{},
@@ -136,6 +137,7 @@ func (r *runner) all(ctx context.Context) error {
 		Retries: r.cfg.Retries, FailFast: r.cfg.FailFast, MaxFail: r.cfg.MaxFail, Parallel: r.cfg.Shards.Parallel, Overhead: r.collector.overhead + before.shared, Together: r.cfg.Together,
 		Divisible:   r.cfg.Framework == Pytest || r.cfg.Framework == Unittest,
 		OneByOne:    r.cfg.commandHas("{file}"),
+		Collection:  r.collector.took.Seconds(),
 		Start:       start,
 		Wanted:      wanted,
 		Setups:      before.starts,
@@ -166,6 +168,7 @@ func (r *runner) loop(ctx context.Context) error {
 		r.show(false)
 		if r.over() {
 			r.show(true)
+			r.link.cancelNow(slices.Collect(maps.Keys(r.chunks)), "there is nothing to do for it")
 			return fatal
 		}
 		select {
@@ -222,7 +225,9 @@ func (r *runner) adopt() {
 		c := r.queue.Opened(o.worker, o.share, time.Now())
 		o.chunk = c
 		r.chunks[o.id], r.byID[c.ID] = &o.task, &o.task
-		if len(c.Cases) == 0 && o.begun.IsZero() {
+		if !o.begun.IsZero() {
+			r.queue.Started(c.ID, o.begun)
+		} else if len(c.Cases) == 0 && !o.lists {
 			o.recalled = true
 			r.link.cancel(o.id, "there is nothing to do for it")
 		}
@@ -254,7 +259,7 @@ func (r *runner) obey() {
 		switch {
 		case o.Start != nil:
 			r.start(o.Start)
-		case o.Release != 0 || o.Extend != 0:
+		case o.Release != 0 || o.Extend != 0 || o.Watch != 0:
 			r.divide(o)
 		default:
 			if t := r.byID[o.Withdraw]; t != nil {
@@ -278,13 +283,20 @@ type agreed struct {
 
 // divide asks a chunk under way for cases, or to run more.
 func (r *runner) divide(o suite.Order) {
-	a := agreed{chunk: cmp.Or(o.Release, o.Extend), more: o.Extend != 0}
+	a := agreed{chunk: cmp.Or(o.Release, o.Extend, o.Watch), more: o.Extend != 0}
 	t := r.byID[a.chunk]
 	r.link.jobs.Go(func() {
 		if a.more {
 			a.cases, a.err = r.link.extend(t.id, o.Cases, t.chunk.Large)
 		} else {
+			began := time.Now()
 			a.cases, a.err = r.link.release(t.id, o.Cases)
+			if a.err == nil && o.Cases[0] == labmesh.NothingMore && time.Since(began) >= collectsAfter {
+				a.err = errCollects
+			}
+		}
+		if o.Watch != 0 && len(a.cases) == 0 {
+			return // it is asked again
 		}
 		reason := labmesh.ReasonOf(a.err)
 		if reason == labmesh.Conflict || a.more && (reason == labmesh.NotFound || reason == labmesh.Invalid) {

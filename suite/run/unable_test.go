@@ -75,7 +75,7 @@ func TestAFailureMovesOnlyToWhatItLacks(t *testing.T) {
 				m := newFake("w1", "w2")
 				m.also = map[labmesh.WorkerID]string{"w1": line(id, `,"has":["git"]`), "w2": line(id, fmt.Sprintf(`,"has":[%q]`, c.has))}
 				c.second.imports = late
-				m.machines = map[labmesh.WorkerID]fakeMachine{"w1": {lacks: map[string]string{id: c.message}}, "w2": c.second}
+				m.machines = map[labmesh.WorkerID]fakeMachine{"w1": {imports: time.Second, lacks: map[string]string{id: c.message}}, "w2": c.second}
 				cfg, said := config(m), ""
 				cfg.TestFiles, cfg.FailFast, cfg.Note = 1, late == 0, func(format string, args ...any) { said += fmt.Sprintf(format, args...) }
 				if rep := within(t, m, cfg); rep.OK() != c.passes || rep.Counts.Done() != 1 || rep.Counts.Flaky > 0 || strings.Contains(said, "host-w1 leaves "+id) != c.passes {

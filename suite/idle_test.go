@@ -1,0 +1,74 @@
+package suite_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/labmesh/labmesh/internal/must"
+	"github.com/labmesh/labmesh/suite"
+)
+
+// afterImports is a model of slots that have all taken so long to collect files with cases of these seconds.
+func afterImports(imports float64, slots int, known bool, files ...[]float64) *model {
+	var list []suite.Case
+	truths := map[string]truth{}
+	for f, times := range files {
+		for i, seconds := range times {
+			c := suite.Case{File: fmt.Sprintf("test_%d.py", f), Name: fmt.Sprint("test_", i)}
+			if c.ID = c.File + "::" + c.Name; known {
+				c.Seconds = seconds
+			}
+			list, truths[c.ID] = append(list, c), truth{seconds: seconds}
+		}
+	}
+	return &model{q: suite.New(list, suite.Options{Divisible: true, Overhead: 0.8 * imports, Collection: imports}), cases: truths,
+		workers: machines(imports, slices.Repeat([]float64{1}, slots)...), latency: 0.01, files: 100, ahead: imports, collection: imports}
+}
+
+func each(n int, seconds float64) []float64 { return slices.Repeat([]float64{seconds}, n) }
+
+// TestNoInterpreterIdlesAfterSlowImports: a fresh one would import all again.
+func TestNoInterpreterIdlesAfterSlowImports(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		files [][]float64
+		most  float64 // seconds
+	}{
+		"few long tests":             {[][]float64{each(4, 1.5)}, 3.7},
+		"some short ones":            {[][]float64{each(12, 0.3)}, 2.3},
+		"long ones after quick ones": {[][]float64{each(30, 0.01), each(30, 0.01), each(30, 0.01), each(4, 1)}, 3.4},
+	} {
+		for _, known := range []bool{false, true} {
+			m := afterImports(3, 2, known, c.files...)
+			if must.Do(t, m.run()); m.now > c.most || len(m.chunks) > 2 {
+				t.Errorf("%s, known %v: %.2f s in %d interpreters", name, known, m.now, len(m.chunks))
+			}
+		}
+	}
+}
+
+func TestAnInterpreterWhoseLastCaseEndsEarlyGetsMore(t *testing.T) {
+	t.Parallel()
+	m := afterImports(3, 2, true, each(1, 8), each(8, 1))
+	m.cases["test_0.py::test_0"] = truth{seconds: 0.5}
+	if must.Do(t, m.run()); m.now > 5.5 || len(m.chunks) > 2 {
+		t.Errorf("%.2f s in %d interpreters", m.now, len(m.chunks))
+	}
+}
+
+func TestNewLongCasesDoNotWaitBehindEachOther(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		imports, most float64
+		files         [][]float64
+	}{
+		{0.4, 34, [][]float64{{10.3, 24.4, 8.6, 22.7, 15.5, 3, 3.9}}},
+		{5, 24, [][]float64{{4.1, 3.6, 4.5, 4.6, 4.8, 5.8}, each(3, 0.3), each(6, 0.15), each(4, 0.6)}},
+	} {
+		m := afterImports(c.imports, 4, false, c.files...)
+		if must.Do(t, m.run()); m.now > c.most {
+			t.Errorf("%v take %.1f s", c.files, m.now)
+		}
+	}
+}

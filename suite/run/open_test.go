@@ -1,0 +1,44 @@
+package run_test
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/labmesh/labmesh"
+)
+
+// TestSlowImportsOfASmallSuiteAreMadeAtTheSameTime, and who is still at them at its end is not waited for.
+func TestSlowImportsOfASmallSuiteAreMadeAtTheSameTime(t *testing.T) {
+	t.Parallel()
+	const imports = 10 * time.Second
+	for name, c := range map[string]struct {
+		second     time.Duration // imports of a second worker; without one the first has two slots
+		each, most time.Duration
+	}{
+		"two slots":              {each: time.Second, most: imports + 9*time.Second},
+		"two workers":            {second: imports, each: time.Second, most: imports + 9*time.Second},
+		"quick tests, two slots": {each: 15 * time.Millisecond, most: imports + 900*time.Millisecond},
+		"a worker that hangs":    {second: 30 * time.Minute, each: 15 * time.Millisecond, most: time.Minute},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newFake("w1", "w2")
+			if c.second == 0 {
+				m = newFake("w1")
+				m.cores, m.busy["w1"] = 2, make(chan struct{}, 2)
+			}
+			m.machines = map[labmesh.WorkerID]fakeMachine{"w1": {imports: imports}, "w2": {imports: c.second}}
+			m.verdict = func(string, int) (labmesh.TestVerdict, time.Duration) { return labmesh.TestPassed, c.each }
+			for i := range 12 {
+				m.collected += line(fmt.Sprint("test_a.py::test_", i), "")
+			}
+			cfg := config(m)
+			cfg.TestFiles = 1
+			rep := within(t, m, cfg)
+			if each(t, m, rep, 12); rep.Took > c.most || len(m.specs) != 2 {
+				t.Errorf("%s: %s in %d tasks", name, rep.Took, len(m.specs))
+			}
+		})
+	}
+}
