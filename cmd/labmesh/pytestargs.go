@@ -62,6 +62,10 @@ var pytestOptions = map[string]pytestOption{
 	"--markers": {refused, false, noTests}, "--cache-show": {refused, false, noTests}, "--version": {refused, false, noTests}, "-V": {refused, false, noTests}, "--help": {refused, false, noTests}, "-h": {refused, false, noTests},
 }
 
+// writingOptions have pytest or a plugin write files.
+var writingOptions = strings.Fields(`--log-file --html --alluredir --report-log --json-report --cucumberjson --benchmark-json --benchmark-save --benchmark-autosave
+	--mpl-generate-path --mpl-results-path --force-regen --regen-all --store-durations`)
+
 // distUnits are what the values of --dist keep together. Of a group, most tests are in one file.
 var distUnits = map[string]suite.Unit{"loadfile": suite.File, "loadgroup": suite.File, "loadscope": suite.Class}
 
@@ -127,6 +131,9 @@ func takeArgs(a *app, f *testFlags, p *testPlan) error {
 			}
 		case "-n", "--numprocesses":
 			a.note("labmesh: %s %s is left out: the suite runs on all slots of the workers; --shards %[2]s bounds how many at the same time", w.name, w.value)
+		}
+		if slices.Contains(writingOptions, w.name) && len(f.artifacts) == 0 {
+			a.note("labmesh: what %s writes stays on the workers, a part for each interpreter: --artifact PATTERN brings it back, and --shards 1 keeps it whole", w.name)
 		}
 		switch o := pytestOptions[w.name]; o.kind {
 		case refused:
@@ -282,7 +289,7 @@ func listSuite(a *app, f *testFlags, rep *suiterun.Report) error {
 	if a.json {
 		return a.printJSON(suiteJSON(rep))
 	}
-	b := page{a: a, rep: rep, hints: newHinter(&f.ship)}
+	b := page{a: a, rep: rep, hints: newHinter(&f.ship, nil)}
 	b.uncollected(suite.Uncollected(rep.Errors))
 	skipped := 0
 	for _, r := range rep.Results {

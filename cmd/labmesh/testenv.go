@@ -27,20 +27,25 @@ const (
 	installedBytesMax = 32 << 10
 )
 
-// pythonShaping are the variables that turn the checks of Python on or off, and the one that names the settings of Django.
-var pythonShaping = []string{"PYTHONWARNINGS", "PYTHONDEVMODE", "PYTHONOPTIMIZE", "PYTHONWARNDEFAULTENCODING", "PYTHONASYNCIODEBUG", "PYTHONUTF8", "PYTHONHASHSEED", "PYTHONINTMAXSTRDIGITS", "DJANGO_SETTINGS_MODULE"}
+// pythonShaping are the variables that turn the checks of Python on or off, and choose the settings and back ends of common libraries.
+var pythonShaping = strings.Fields(`PYTHONWARNINGS PYTHONDEVMODE PYTHONOPTIMIZE PYTHONWARNDEFAULTENCODING PYTHONASYNCIODEBUG PYTHONUTF8 PYTHONHASHSEED
+	PYTHONINTMAXSTRDIGITS PYTHONMALLOC DJANGO_SETTINGS_MODULE DJANGO_CONFIGURATION QT_API PYTEST_QT_API MUJOCO_GL PYOPENGL_PLATFORM
+	NUMBA_DISABLE_JIT NUMBA_BOUNDSCHECK JAX_ENABLE_X64 JAX_DEBUG_NANS KERAS_BACKEND SCIPY_ARRAY_API`)
 
 // shaping are the variables by which people say how a framework is to run their tests.
 var shaping = map[suiterun.Framework][]string{
 	suiterun.Pytest:   append([]string{addedOptions, "PYTEST_PLUGINS", "PYTEST_DISABLE_PLUGIN_AUTOLOAD", "PYTEST_TIMEOUT", "HYPOTHESIS_PROFILE"}, pythonShaping...),
 	suiterun.Unittest: pythonShaping,
 	suiterun.Go:       strings.Fields("GOFLAGS GOEXPERIMENT GODEBUG GORACE GOMAXPROCS GOWORK GOFIPS140 GOARCH GOAMD64 GOARM64 CGO_ENABLED CGO_CFLAGS CGO_CPPFLAGS CGO_CXXFLAGS CGO_LDFLAGS"),
-	suiterun.Command:  {"NODE_OPTIONS", "GTEST_FILTER"},
+	suiterun.Command:  {"NODE_OPTIONS", "NODE_ENV", "GTEST_FILTER", "RUSTFLAGS"},
 }
 
 // shapingAll are those that tests of any framework go by. With CI set, a snapshot that is missing is a failure, and not written.
-// Sums of floating-point numbers differ with the number of threads.
-var shapingAll = []string{"CI", "TZ", "OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS"}
+// Sums of floating-point numbers differ with the number of threads. Sanitizers are told whether a find is a failure.
+var shapingAll = []string{"CI", "TZ", "OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS", "ASAN_OPTIONS", "UBSAN_OPTIONS", "TSAN_OPTIONS", "LSAN_OPTIONS"}
+
+// plainValues are variables that go along with one of these values: a worker may lack what any other needs.
+var plainValues = [][]string{{"LC_ALL", "C", "POSIX"}, {"QT_QPA_PLATFORM", "offscreen", "minimal"}, {"SDL_VIDEODRIVER", "dummy", "offscreen"}, {"SDL_AUDIODRIVER", "dummy"}, {"MPLBACKEND", "agg", "Agg", "pdf", "svg"}}
 
 // everywhere matches the kinds of terminal that every system describes.
 var everywhere = regexp.MustCompile(`^(dumb|linux|vt100|vt220|(xterm|screen|tmux)(-256color)?)$`)
@@ -140,8 +145,10 @@ func asHere(a *app, f *testFlags, p *testPlan) error {
 		a.note("labmesh: tests ask how many threads BLAS has, so each interpreter gets all cores; if that is slow: --env %s=1", suiterun.TestThreads)
 	}
 	names := slices.Concat(shaping[p.Framework], shapingAll)
-	if locale := a.getenv("LC_ALL"); locale == "C" || locale == "POSIX" { // a worker may lack any other
-		names = append(names, "LC_ALL")
+	for _, v := range plainValues {
+		if slices.Contains(v[1:], a.getenv(v[0])) {
+			names = append(names, v[0])
+		}
 	}
 	for _, name := range names {
 		value, passed := a.getenv(name), name

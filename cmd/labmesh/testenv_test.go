@@ -39,6 +39,8 @@ func TestTheEnvironmentHereShapesTheSuite(t *testing.T) {
 		"a build server":             {suiterun.Command, "CI=true", nil, "--own", []string{"CI"}, "CI=true is set here"},
 		"a zone":                     {suiterun.Go, "TZ=Asia/Tokyo", nil, "--own", []string{"TZ"}, "TZ=Asia/Tokyo is set here"},
 		"a number of threads":        {suiterun.Pytest, "OMP_NUM_THREADS=1", nil, "--own", []string{"OMP_NUM_THREADS"}, "OMP_NUM_THREADS=1 is set here"},
+		"Qt without a screen":        {suiterun.Pytest, "QT_QPA_PLATFORM=offscreen", nil, "--own", []string{"QT_QPA_PLATFORM"}, "is set here"},
+		"Qt on this screen":          {suiterun.Pytest, "QT_QPA_PLATFORM=wayland", nil, "--own", nil, ""},
 		"the plainest locale":        {suiterun.Pytest, "LC_ALL=C", nil, "--own", []string{"LC_ALL"}, "LC_ALL=C is set here"},
 		"one that a worker may lack": {suiterun.Pytest, "LC_ALL=de_CH.UTF-8", nil, "--own", nil, ""},
 		"a terminal":                 {suiterun.Go, "TERM=xterm", nil, "--own", []string{"TERM=xterm"}, ""},

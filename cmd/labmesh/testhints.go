@@ -28,14 +28,15 @@ type hinter struct {
 	ship  *shipping
 	here  string
 	shown []string
+	stays func(variable string) bool // see [testRun]
 }
 
-func newHinter(s *shipping) *hinter {
+func newHinter(s *shipping, stays func(string) bool) *hinter {
 	here, err := os.Getwd()
 	if err != nil {
 		here = s.root
 	}
-	return &hinter{ship: s, here: here}
+	return &hinter{ship: s, here: here, stays: stays}
 }
 
 // of are hints for the message of a failure that have not been given yet.
@@ -56,6 +57,11 @@ func (h *hinter) of(message string) (lines []string) {
 	if len(all) == 0 && noFile.MatchString(message) {
 		if name := detect.InPackage(h.ship.root, h.ship.leftOut); name != "" {
 			all = append(all, "it may look for a file of the package: "+h.ship.bring(name))
+		}
+	}
+	for _, name := range variableWord.FindAllString(message, -1) {
+		if h.stays != nil && h.stays(name) {
+			all = append(all, bringVariable(name))
 		}
 	}
 	for _, line := range all {

@@ -34,7 +34,7 @@ func (r *testRun) report(rep *suiterun.Report, files []brought, covered *goCover
 		out.Artifacts, out.Coverage, out.Warnings = files, covered.percent(), warnings
 		return a.printJSON(out)
 	}
-	page := page{a: a, rep: rep, width: columns(a.out), hints: newHinter(&f.ship)}
+	page := page{a: a, rep: rep, width: columns(a.out), hints: newHinter(&f.ship, r.stays)}
 	bad := suite.Faults(rep.Results, (*suite.Result).Bad)
 	broken := suite.Uncollected(rep.Errors)
 	page.details(bad)

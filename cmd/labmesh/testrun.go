@@ -24,6 +24,8 @@ type testRun struct {
 	f      *testFlags
 	p      testPlan
 	listed *suite.Quarantine // nil where only a part of the suite is run
+
+	stays func(variable string) bool // whether it is set here and was not sent; nil for a suite that is only followed
 }
 
 // run takes the files to the mesh, runs the suite and reports.
@@ -37,6 +39,8 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	var asking sync.WaitGroup
 	asking.Go(func() { project = p.Project(ctx) }) // it starts an interpreter
 	asking.Go(func() { commit = withRepository(gitLabels(p.Root), p.Root) })
+	var read []detect.Variable
+	asking.Go(func() { read = p.Reads(func(name string) bool { return a.getenv(name) != "" }) })
 	var built []string
 	id, stats, err := f.ship.send(ctx, a, c, p.Root, client.BundleOptions{
 		Paths: p.Ship, Beside: p.Beside, Rules: p.Asked, Built: p.Built, TookBuilt: func(name string) { built = append(built, name) },
@@ -56,7 +60,8 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	for _, name := range project.Built {
 		a.note("labmesh: %s is installed here with compiled modules, so each worker tests what it has installed; --env PYTHONPATH=DIR takes the sources", printable(name))
 	}
-	r.noteDifferences(built)
+	r.stays = func(name string) bool { return staysHere(a, &cfg.Task, name) }
+	r.noteDifferences(built, read)
 	cfg.Mesh, cfg.Task.Bundle, cfg.Task.Labels = c, id, withCommit(cfg.Task.Labels, commit)
 	if !f.collectOnly {
 		if taken, err := r.handOver(ctx, &cfg); taken || err != nil {
@@ -77,8 +82,12 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 }
 
 // noteDifferences says what the tests will find otherwise than here: a suite could pass that fails here. Built went along though ignored.
-func (r *testRun) noteDifferences(built []string) {
+func (r *testRun) noteDifferences(built []string, read []detect.Variable) {
 	a, p := r.a, &r.p
+	read = slices.DeleteFunc(read, func(v detect.Variable) bool { return !r.stays(v.Name) })
+	for _, v := range read[:min(len(read), missingShown)] {
+		a.note("labmesh: %s reads a variable: %s", printable(v.File), bringVariable(v.Name))
+	}
 	tests := p.TestsAmong(r.f.ship.leftOut, missingShown)
 	for _, name := range tests {
 		a.note("labmesh: not all tests run as they do here: %s", r.f.ship.bring(name))

@@ -35,6 +35,9 @@ func ActiveConda(getenv func(string) string) map[string]string {
 		named += " " + string(text)
 	}
 	vars := map[string]string{}
+	if name := getenv("CONDA_DEFAULT_ENV"); name != "" {
+		vars["CONDA_DEFAULT_ENV"] = name
+	}
 	for _, name := range variableName.FindAllString(named, -1) {
 		if value := getenv(name); activates(name) && (strings.Contains(value, at) || isFile(filepath.Join(at, "bin", value))) {
 			vars[name] = value

@@ -1,0 +1,35 @@
+package main
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/runner"
+	"github.com/labmesh/labmesh/worker/environment"
+)
+
+var (
+	// ofMachine matches variables of which each machine, shell or run has its own, besides those that tasks have from their node.
+	ofMachine    = regexp.MustCompile(`^((OLD)?PWD|TE?MP(DIR)?|TERM|SHLVL|HOSTNAME|COLUMNS|LINES|(XDG|LC|SSH|LABMESH|PYTEST)_.*)$`)
+	variableWord = regexp.MustCompile(`\b[A-Z][A-Z0-9_]{2,}\b`)
+	secretName   = regexp.MustCompile(`TOKEN|SECRET|PASSW|KEY$`)
+)
+
+// staysHere reports whether a variable is set here, and the tasks of a suite do not get it.
+func staysHere(a *app, task *labmesh.Spec, name string) bool {
+	_, sent := task.Env[name]
+	if sent || a.getenv(name) == "" || ofMachine.MatchString(name) || slices.Contains(task.Secrets, name) {
+		return false
+	}
+	return !slices.Contains(runner.Environ([]string{name + "="}), name+"=") && !strings.Contains(task.Env[environment.CondaVariable], `"`+name+`":`)
+}
+
+// bringVariable says how tasks get such a variable. It never shows the value.
+func bringVariable(name string) string {
+	if secretName.MatchString(name) {
+		return name + " is set here and was not sent: labmesh secret set " + name + ", then --secret " + name
+	}
+	return name + " is set here and was not sent: --env " + name
+}
