@@ -58,6 +58,9 @@ type ChunkConfig struct {
 	Others  bool     `json:"others,omitempty"` // the suite has other files too: a case of which the report names none may be of any
 }
 
+// QuarantinePattern stands before a pattern of cases in the quarantine of a chunk. An older worker finds no such case.
+const QuarantinePattern = "::like "
+
 // NothingMore is no case. A chunk is asked to give it back when nothing more will come: one that waits for that ends.
 const NothingMore = "::"
 

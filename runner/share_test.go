@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/runner/suite"
 	mesh "github.com/labmesh/labmesh/suite"
 	"github.com/labmesh/labmesh/worker"
@@ -79,4 +80,15 @@ func methods(n int) string {
 		fmt.Fprintf(&b, "    def test_%d(self): pass\n", i)
 	}
 	return b.String()
+}
+
+// TestAShareTakesPatternsForItsQuarantine: its cases are not known before. An id with a star is no pattern.
+func TestAShareTakesPatternsForItsQuarantine(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	tree := map[string]string{"test_a.py": "def test_net(): assert 0\ndef test_sum(): assert 0\n"}
+	c := runChunk(t, tree, suite.Config{Framework: suite.Pytest, Share: &suite.Share{Parts: 1}, Quarantine: []string{labmesh.QuarantinePattern + "*_net", "*_sum"}})
+	if len(c.cases) != 2 || !c.cases["test_a.py::test_net"].Quarantined || c.cases["test_a.py::test_sum"].Quarantined {
+		t.Errorf("%+v", c.cases)
+	}
 }

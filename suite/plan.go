@@ -115,6 +115,7 @@ type plan struct {
 	waits  float64 // seconds at speed 1 of what waits
 	away   float64 // seconds by which a slot may end off its time, if each gets its share of what waits
 	parts  parting
+	full   bool // as many chunks are out as may be: they can only grow
 }
 
 func newPlan(q *Queue, now time.Time) *plan {
@@ -167,7 +168,7 @@ func newPlan(q *Queue, now time.Time) *plan {
 	if q.opts.Parallel > 0 {
 		pieces = min(pieces, q.opts.Parallel)
 	}
-	p.pieces = pieces
+	p.pieces, p.full = pieces, q.opts.Parallel > 0 && len(q.out.chunks) >= q.opts.Parallel
 	for i := range p.slots[:pieces] { // workers are in the order of their speed
 		p.speed += p.slots[i].w.Speed()
 	}
@@ -230,7 +231,7 @@ func (s slot) ways() []slot {
 // chunk cuts the next chunk, and says for which slot; nil when none should have one now.
 func (p *plan) chunk() (*chunk, slot) {
 	ready := slices.DeleteFunc(slices.Clone(p.slots), func(s slot) bool {
-		return s.free > aheadSeconds && !s.soon || s.queued > 0 || s.grows() && !s.last.asked.IsZero()
+		return s.free > aheadSeconds && !s.soon || s.queued > 0 || s.grows() && !s.last.asked.IsZero() || p.full && !s.grows()
 	})
 	slices.SortStableFunc(ready, func(a, b slot) int { return cmp.Or(takenLast(a, b), cmp.Compare(a.free, b.free)) })
 	for _, one := range ready {

@@ -5,7 +5,9 @@ import (
 	"regexp"
 	"strings"
 	"time"
-	"unicode/utf8"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/wildcard"
 )
 
 // Limits on a quarantine list.
@@ -88,11 +90,25 @@ func (q *Quarantine) Holds(id string, now time.Time) bool {
 		return false
 	}
 	for _, e := range q.entries {
-		if !e.over(now) && matches(e.pattern, id) {
+		if !e.over(now) && wildcard.Match(e.pattern, id) {
 			return true
 		}
 	}
 	return false
+}
+
+// ForChunk is the list for a chunk whose cases are not known yet. ok is false where no task has room for it.
+func (q *Quarantine) ForChunk(now time.Time) (list []string, ok bool) {
+	if q == nil {
+		return nil, true
+	}
+	size := 0
+	for _, e := range q.entries {
+		if pattern := labmesh.QuarantinePattern + e.pattern; !e.over(now) {
+			list, size = append(list, pattern), size+configBytes(&Case{ID: pattern})
+		}
+	}
+	return list, size <= chunkBytesMax
 }
 
 // Expired lists the entries that count no more, for people to remove.
@@ -118,7 +134,7 @@ func (q *Quarantine) Strangers(ran []Result, now time.Time, gone func(file strin
 		near, matched := false, false
 		for _, r := range ran {
 			near = near || r.Case.File != "" && strings.HasPrefix(e.pattern, r.Case.File)
-			matched = matched || matches(e.pattern, r.Case.ID)
+			matched = matched || wildcard.Match(e.pattern, r.Case.ID)
 		}
 		file, _, named := strings.Cut(e.pattern, "::")
 		if !matched && !e.over(now) && (near || named && !strings.ContainsAny(file, "*?") && gone(file)) {
@@ -130,30 +146,4 @@ func (q *Quarantine) Strangers(ran []Result, now time.Time, gone func(file strin
 
 func (e entry) over(now time.Time) bool {
 	return !e.until.IsZero() && !now.Before(e.until.AddDate(0, 0, 1))
-}
-
-// matches reports whether all of s is what pattern describes. Brackets mean
-// themselves: ids of parametrised cases have them.
-func matches(pattern, s string) bool {
-	star, mark, i := -1, 0, 0
-	p := 0
-	for i < len(s) {
-		switch {
-		case p < len(pattern) && pattern[p] == '*':
-			star, mark = p, i
-			p++
-		case p < len(pattern) && pattern[p] == '?' && utf8.RuneStart(s[i]):
-			_, size := utf8.DecodeRuneInString(s[i:])
-			p, i = p+1, i+size
-		case p < len(pattern) && pattern[p] == s[i]:
-			p++
-			i++
-		case star >= 0:
-			mark++
-			p, i = star+1, mark
-		default:
-			return false
-		}
-	}
-	return strings.Trim(pattern[p:], "*") == ""
 }

@@ -140,8 +140,9 @@ func (q *Queue) Next(now time.Time) (orders []Order) {
 	if q.verdicts.stopped != "" || len(q.workers) == 0 || !q.backlog.more() {
 		return orders
 	}
-	for q.opts.Parallel <= 0 || len(q.out.chunks) < q.opts.Parallel {
-		c, s := newPlan(q, now).chunk()
+	for {
+		p := newPlan(q, now)
+		c, s := p.chunk()
 		switch {
 		case c == nil:
 			return orders
@@ -152,10 +153,12 @@ func (q *Queue) Next(now time.Time) (orders []Order) {
 		case s.queued == 0 && s.last != nil && s.last.lingers:
 			orders = append(orders, s.last.dismiss()) // it makes room
 		}
+		if p.full {
+			return orders
+		}
 		q.hand(c, now)
 		orders = append(orders, Order{Start: &c.Chunk})
 	}
-	return orders
 }
 
 // hand takes the cases of a chunk out of the backlog.

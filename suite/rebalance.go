@@ -135,9 +135,6 @@ func (r rebalance) balance() []Order {
 	if r.q.verdicts.stopped != "" {
 		return nil
 	}
-	if most := r.q.opts.Parallel; most > 0 && len(r.q.out.chunks) >= most {
-		return nil // the slots that are idle are to stay so
-	}
 	for _, c := range r.q.out.chunks {
 		if c.recalled || !c.asked.IsZero() && r.now.Sub(c.asked) < releaseWait {
 			return nil // what comes back may do
@@ -147,7 +144,7 @@ func (r rebalance) balance() []Order {
 	slices.SortStableFunc(slots, func(a, b slot) int { return cmp.Compare(a.free, b.free) })
 	seen := map[listers]bool{}
 	for at, s := range slots {
-		if s.taken || s.queued > 0 || s.free > aheadSeconds && !s.soon || seen[s.w.like] {
+		if s.taken || s.queued > 0 || s.free > aheadSeconds && !s.soon || seen[s.w.like] || r.plan.full && !s.grows() {
 			continue
 		}
 		if seen[s.w.like] = true; r.q.backlog.waitsFor(s.w) {

@@ -253,6 +253,7 @@ const (
 	PruneActor          = now.PruneActor
 	PruneSecondsMin     = now.PruneSecondsMin
 	PruneTasksMax       = now.PruneTasksMax
+	QuarantinePattern   = now.QuarantinePattern
 	Requeue             = now.Requeue
 	ResourceCountMax    = now.ResourceCountMax
 	ResourceSet         = now.ResourceSet

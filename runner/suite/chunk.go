@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/wildcard"
 	"github.com/labmesh/labmesh/output"
 	"github.com/labmesh/labmesh/process"
 	"github.com/labmesh/labmesh/worker"
@@ -168,7 +169,7 @@ func (c *chunk) record(v verdict) {
 	}
 	t := labmesh.TestCase{Suite: c.conf.Suite, Framework: c.label, File: clipName(v.file), Name: clipName(v.name), Params: clipName(v.params),
 		Verdict: v.verdict, Seconds: max(v.seconds, 0), Try: max(c.conf.Try, 1), Message: c.message(v.message), Log: v.log}
-	t.Quarantined = v.pardoned || v.id != "" && c.quarantine[v.id] || v.file != "" && c.quarantine[v.file] || c.quarantine[v.file+"::"+v.name]
+	t.Quarantined = v.pardoned || v.id != "" && (c.quarantine[v.id] || c.conf.Share != nil && likeAny(c.conf.Quarantine, v.id)) || v.file != "" && c.quarantine[v.file] || c.quarantine[v.file+"::"+v.name]
 	if top, _, sub := strings.Cut(v.name, "/"); sub && c.conf.Framework == Go && c.quarantine[v.file+"::"+top] {
 		t.Quarantined = true
 	}
@@ -262,6 +263,14 @@ func (c *chunk) verdicts() (n int) {
 		n += k
 	}
 	return n
+}
+
+// likeAny reports whether a pattern in a quarantine fits an id.
+func likeAny(quarantine []string, id string) bool {
+	return slices.ContainsFunc(quarantine, func(entry string) bool {
+		pattern, is := strings.CutPrefix(entry, labmesh.QuarantinePattern)
+		return is && wildcard.Match(pattern, id)
+	})
 }
 
 // badCases counts the bad verdicts, also those in quarantine.

@@ -86,7 +86,7 @@ func (r *runner) ended(t *task, info api.Task, message string, cause labmesh.Cau
 	}
 	r.queue.Ended(t.chunk.ID, src, end, time.Now())
 	delete(r.chunks, t.id)
-	if end.Started && !end.Void {
+	if end.Started && !end.Void && (!t.recalled || t.late.IsZero()) {
 		s := r.shares[src.Worker]
 		s.Chunks++
 		r.shares[src.Worker] = s

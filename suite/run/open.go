@@ -39,16 +39,16 @@ type told struct {
 
 // open has the slots begin with a share of the suite each: else they would be idle while one collects it, and would all load
 // their interpreters at the same time after that. Each has to collect all of it to know its share: the first that has says what there is.
-// What is to be known of a case before it runs would be missing there.
 func (c *collector) open() {
 	cfg := c.link.cfg
-	if cfg.Framework != Pytest && cfg.Framework != Unittest || cfg.Attempt > 1 || cfg.CollectOnly || cfg.Quarantine != nil {
+	_, fits := cfg.Quarantine.ForChunk(c.link.began)
+	if cfg.Framework != Pytest && cfg.Framework != Unittest || cfg.Attempt > 1 || cfg.CollectOnly || !fits {
 		return
 	}
 	part := cfg.FailFast || cfg.Shards.Part > 0 || cfg.Choice.any() // the first test to run is known when all are
 	alone := cfg.Shards.Parallel == 1
-	if cfg.Shards.Parallel > 1 || alone && part {
-		return // an interpreter that waits for its tests would count as a piece
+	if alone && part {
+		return // it would be dealt the tests in parts, and might pass over some
 	}
 	var slots, taken []labmesh.WorkerID
 	fastest := slices.SortedFunc(slices.Values(c.fleet.usable), func(a, b suite.Worker) int {
@@ -61,8 +61,8 @@ func (c *collector) open() {
 	if len(slots) == 0 {
 		slots = taken
 	}
-	if alone {
-		slots = slots[:min(len(slots), 1)]
+	if most := cfg.Shards.Parallel; most > 0 {
+		slots = slots[:min(len(slots), most)]
 	}
 	part = part || cfg.Together != "" && !alone
 	if len(slots) < 2 || cfg.TestFiles >= fastest[0].Slots { // the first need not wait for the ledger: its threads do not depend on that
@@ -110,7 +110,7 @@ func (c *collector) openOthers() map[labmesh.WorkerID]labmesh.TaskID {
 // widen has more slots collect a suite whose imports prove slow. One that is not needed is not waited for.
 func (c *collector) widen() {
 	for c.collecting() && len(c.opened) < len(c.more) {
-		c.beside()
+		c.beside().late = time.Now()
 	}
 }
 
@@ -130,7 +130,8 @@ func (c *collector) begin(slots []labmesh.WorkerID, shares []suite.Share, interp
 		o.id, o.heard = cfg.taskID(fmt.Sprintf("open-%d", i+1)), time.Now()
 		c.opened = append(c.opened, o)
 		conf := chunkConfig{Suite: cfg.ID, Framework: cfg.Framework, Share: &o.share, Paths: cfg.Paths, Args: slices.Concat(cfg.Select, cfg.Args), Timeout: cfg.CaseTimeout.Seconds(), Try: 1,
-			FailFast: cfg.FailFast && cfg.Retries == 0}
+			FailFast: cfg.FailFast && cfg.Retries == 0 && cfg.Quarantine == nil} // the interpreter reads no patterns
+		conf.Quarantine, _ = cfg.Quarantine.ForChunk(c.link.began)
 		s := cfg.spec(conf, fmt.Sprintf("%s, opening %d", cfg.Name, i+1))
 		s.TaskID, s.MaxAttempts = o.id, 1
 		s.Env = c.fleet.env(o.worker, interpreters)

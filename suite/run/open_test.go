@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/must"
+	"github.com/labmesh/labmesh/suite"
 )
 
 // TestSlowImportsOfASmallSuiteAreMadeAtTheSameTime, and who is still at them at its end is not waited for.
@@ -16,8 +18,12 @@ func TestSlowImportsOfASmallSuiteAreMadeAtTheSameTime(t *testing.T) {
 	for name, c := range map[string]struct {
 		second     time.Duration // imports of a second worker; without one the first has two slots
 		each, most time.Duration
+		quarantine string
+		shards     int
 	}{
 		"two slots":              {each: time.Second, most: imports + 9*time.Second},
+		"a quarantine":           {quarantine: "*_3", each: time.Second, most: imports + 9*time.Second},
+		"two pieces at most":     {shards: 2, each: time.Second, most: imports + 9*time.Second},
 		"two workers":            {second: imports, each: time.Second, most: imports + 9*time.Second},
 		"quick tests, two slots": {each: 15 * time.Millisecond, most: imports + 900*time.Millisecond},
 		"a worker that hangs":    {second: 30 * time.Minute, each: 15 * time.Millisecond, most: time.Minute},
@@ -26,7 +32,7 @@ func TestSlowImportsOfASmallSuiteAreMadeAtTheSameTime(t *testing.T) {
 			m := newFake("w1", "w2")
 			if c.second == 0 {
 				m = newFake("w1")
-				m.cores, m.busy["w1"] = 2, make(chan struct{}, 2)
+				m.cores, m.busy["w1"] = 2+c.shards, make(chan struct{}, 2+c.shards)
 			}
 			m.machines = map[labmesh.WorkerID]fakeMachine{"w1": {imports: imports}, "w2": {imports: c.second}}
 			m.verdict = func(string, int) (labmesh.TestVerdict, time.Duration) { return labmesh.TestPassed, c.each }
@@ -34,7 +40,7 @@ func TestSlowImportsOfASmallSuiteAreMadeAtTheSameTime(t *testing.T) {
 				m.collected += line(fmt.Sprint("test_a.py::test_", i), "")
 			}
 			cfg := config(m)
-			cfg.TestFiles = 1
+			cfg.TestFiles, cfg.Shards.Parallel, cfg.Quarantine = 1, c.shards, must.Get(suite.ParseQuarantine(c.quarantine))(t)
 			rep := within(t, m, cfg)
 			if each(t, m, rep, 12); rep.Took > c.most || len(m.specs) != 2 {
 				t.Errorf("%s: %s in %d tasks", name, rep.Took, len(m.specs))

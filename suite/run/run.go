@@ -54,6 +54,7 @@ type task struct {
 	chunk    *suite.Chunk
 	handed   time.Time
 	heard    time.Time // when there was last word of it
+	late     time.Time // when it was submitted, of an opening that came after the first and has had no cases
 	recalled bool
 	failed   bool // a test of it has
 	behind   bool // records of it are only in the ledger
@@ -168,7 +169,7 @@ func (r *runner) loop(ctx context.Context) error {
 		r.show(false)
 		if r.over() {
 			r.show(true)
-			r.link.cancelNow(slices.Collect(maps.Keys(r.chunks)), "there is nothing to do for it")
+			r.link.cancelNow(slices.Collect(maps.Keys(r.chunks)), needless)
 			return fatal
 		}
 		select {
@@ -219,6 +220,9 @@ func (r *runner) loop(ctx context.Context) error {
 	}
 }
 
+// needless is why an opening is cancelled that has no cases.
+const needless = "there is nothing to do for it"
+
 // adopt makes chunks of the openings, now that the cases are known.
 func (r *runner) adopt() {
 	for _, o := range r.collector.opened {
@@ -229,7 +233,7 @@ func (r *runner) adopt() {
 			r.queue.Started(c.ID, o.begun)
 		} else if len(c.Cases) == 0 && !o.lists {
 			o.recalled = true
-			r.link.cancel(o.id, "there is nothing to do for it")
+			r.link.cancel(o.id, needless)
 		}
 	}
 	for _, ev := range r.collector.missed {
@@ -285,6 +289,14 @@ type agreed struct {
 func (r *runner) divide(o suite.Order) {
 	a := agreed{chunk: cmp.Or(o.Release, o.Extend, o.Watch), more: o.Extend != 0}
 	t := r.byID[a.chunk]
+	if a.more {
+		t.late = time.Time{}
+	}
+	if o.Cases[0] == labmesh.NothingMore && time.Since(t.late) < r.collector.took-tickEvery { // it still collects
+		t.recalled = true
+		r.link.cancel(t.id, needless)
+		return
+	}
 	r.link.jobs.Go(func() {
 		if a.more {
 			a.cases, a.err = r.link.extend(t.id, o.Cases, t.chunk.Large)
