@@ -175,7 +175,7 @@ func (p *plan) onward(s slot) []*item {
 	goal, _ := p.goal(s)
 	longest := 0
 	for i, it := range later {
-		if it.sure && it.guess > later[longest].guess {
+		if it.sure && it.guess > longerBy*later[longest].guess {
 			longest = i
 		}
 	}

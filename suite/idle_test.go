@@ -36,6 +36,7 @@ func TestNoInterpreterIdlesAfterSlowImports(t *testing.T) {
 		most  float64 // seconds
 	}{
 		"few long tests":             {[][]float64{each(4, 1.5)}, 3.7},
+		"about as long":              {[][]float64{{1.501, 1.5, 1.502, 1.511}}, 3.7},
 		"some short ones":            {[][]float64{each(12, 0.3)}, 2.3},
 		"long ones after quick ones": {[][]float64{each(30, 0.01), each(30, 0.01), each(30, 0.01), each(4, 1)}, 3.4},
 	} {

@@ -44,6 +44,8 @@ const (
 	// A case is urgent that takes a part of what is left for all, one in urgentPart, and urgentLeast seconds at least.
 	urgentPart  = 2.0
 	urgentLeast = 1.0
+	// longerBy is how many times as long it must take as those that it goes before.
+	longerBy = 1.15
 	// passWorth is how many times its start a fresh interpreter must gain, for an urgent case to leave others to it.
 	passWorth = 2.0
 )
