@@ -21,12 +21,12 @@ func (p *plan) fill(s slot) (items []*item, try int) {
 		return nil, 0
 	}
 	switch {
+	case q.opts.Parallel == 1 && q.opts.Divisible && q.opts.Together == "" && s.after() < 0:
+		return p.all(s), 1
 	case s.grows() && q.opts.Together != "":
 		return p.wholeOnward(s), 1
 	case s.grows():
 		return p.parts.take(s, p.onward(s)), 1
-	case q.opts.Parallel == 1 && q.opts.Divisible && q.opts.Together == "":
-		return p.all(s), 1
 	case q.opts.Together != "":
 		return p.whole(s), 1
 	case q.opts.Start > 0:

@@ -47,7 +47,7 @@ func (c *collector) open() {
 	}
 	part := cfg.FailFast || cfg.Shards.Part > 0 || cfg.Choice.any() // the first test to run is known when all are
 	alone := cfg.Shards.Parallel == 1
-	if alone && part {
+	if alone && part && cfg.Together != "" {
 		return // it would be dealt the tests in parts, and might pass over some
 	}
 	var slots, taken []labmesh.WorkerID
