@@ -322,7 +322,7 @@ func suiteNumbers(rep *suiterun.Report) string {
 	}
 	workers := 0
 	for _, s := range rep.Workers {
-		if s.Cases > 0 || s.Chunks > 0 && c.Done() == 0 { // others have only collected
+		if s.Chunks > 0 {
 			workers++
 		}
 	}

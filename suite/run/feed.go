@@ -57,7 +57,7 @@ func (r *runner) started(t *task, info api.Task) {
 
 func (r *runner) recorded(t *task, tests *api.EventTests) {
 	t.heard = time.Now()
-	r.fleet.able[tests.Worker] = true
+	r.fleet.able[tests.Worker], t.spare = true, false
 	t.failed = t.failed || slices.ContainsFunc(tests.Cases, func(c labmesh.TestCase) bool { return c.Verdict.Bad() })
 	src := suite.Source{Task: t.id, Attempt: tests.Attempt, Worker: tests.Worker}
 	if !r.queue.Recorded(t.chunk.ID, src, tests.From, tests.Cases, time.Now()) || tests.Omitted > 0 {
@@ -86,7 +86,7 @@ func (r *runner) ended(t *task, info api.Task, message string, cause labmesh.Cau
 	}
 	r.queue.Ended(t.chunk.ID, src, end, time.Now())
 	delete(r.chunks, t.id)
-	if end.Started && !end.Void && (!t.recalled || t.late.IsZero()) {
+	if end.Started && !end.Void && !t.spare {
 		s := r.shares[src.Worker]
 		s.Chunks++
 		r.shares[src.Worker] = s

@@ -21,12 +21,13 @@ func TestSlowImportsOfASmallSuiteAreMadeAtTheSameTime(t *testing.T) {
 		quarantine string
 		shards     int
 	}{
-		"two slots":              {each: time.Second, most: imports + 9*time.Second},
-		"a quarantine":           {quarantine: "*_3", each: time.Second, most: imports + 9*time.Second},
-		"two pieces at most":     {shards: 2, each: time.Second, most: imports + 9*time.Second},
-		"two workers":            {second: imports, each: time.Second, most: imports + 9*time.Second},
-		"quick tests, two slots": {each: 15 * time.Millisecond, most: imports + 900*time.Millisecond},
-		"a worker that hangs":    {second: 30 * time.Minute, each: 15 * time.Millisecond, most: time.Minute},
+		"two slots":                {each: time.Second, most: imports + 9*time.Second},
+		"a quarantine":             {quarantine: "*_3", each: time.Second, most: imports + 9*time.Second},
+		"two pieces at most":       {shards: 2, each: time.Second, most: imports + 9*time.Second},
+		"two workers":              {second: imports, each: time.Second, most: imports + 9*time.Second},
+		"quick tests, two slots":   {each: 15 * time.Millisecond, most: imports + 900*time.Millisecond},
+		"quick tests, two workers": {second: imports, each: 15 * time.Millisecond, most: imports + 900*time.Millisecond},
+		"a worker that hangs":      {second: 30 * time.Minute, each: 15 * time.Millisecond, most: time.Minute},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			m := newFake("w1", "w2")
@@ -42,8 +43,8 @@ func TestSlowImportsOfASmallSuiteAreMadeAtTheSameTime(t *testing.T) {
 			cfg := config(m)
 			cfg.TestFiles, cfg.Shards.Parallel, cfg.Quarantine = 1, c.shards, must.Get(suite.ParseQuarantine(c.quarantine))(t)
 			rep := within(t, m, cfg)
-			if each(t, m, rep, 12); rep.Took > c.most || len(m.specs) != 2 {
-				t.Errorf("%s: %s in %d tasks", name, rep.Took, len(m.specs))
+			if each(t, m, rep, 12); rep.Took > c.most || len(m.specs) != 2 || c.each < time.Second && len(rep.Ran) != 1 {
+				t.Errorf("%s: %s in %d tasks, files of %d", name, rep.Took, len(m.specs), len(rep.Ran))
 			}
 		})
 	}

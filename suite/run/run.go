@@ -56,6 +56,7 @@ type task struct {
 	heard    time.Time // when there was last word of it
 	late     time.Time // when it was submitted, of an opening that came after the first and has had no cases
 	recalled bool
+	spare    bool // an opening that has run no test: what it writes is no part of the suite
 	failed   bool // a test of it has
 	behind   bool // records of it are only in the ledger
 	attempt  int
@@ -227,7 +228,7 @@ const needless = "there is nothing to do for it"
 func (r *runner) adopt() {
 	for _, o := range r.collector.opened {
 		c := r.queue.Opened(o.worker, o.share, time.Now())
-		o.chunk = c
+		o.chunk, o.spare = c, o.share == suite.Nothing && slices.ContainsFunc(r.others.lists[0].Cases, func(c suite.Case) bool { return c.Skipped == "" })
 		r.chunks[o.id], r.byID[c.ID] = &o.task, &o.task
 		if !o.begun.IsZero() {
 			r.queue.Started(c.ID, o.begun)
