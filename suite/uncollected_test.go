@@ -28,6 +28,7 @@ func TestAnErrorOfOneMachineStandsUnlessItLacksSomething(t *testing.T) {
 		"one that nobody has":         {file, fault + old, suite.List{Cases: runs, Has: []string{"python 3.9"}}, 1},
 		"newer annotations":           {file, "TypeError: 'type' object is not subscriptable", suite.List{Cases: runs}, 0},
 		"a plugin":                    {file, "'timeout' not found in `markers` configuration option", suite.List{Cases: runs}, 0},
+		"a free port":                 {"", "OSError: [Errno 98] Address already in use", suite.List{Cases: runs}, 0},
 		"a fault beside a GPU":        {file, fault, suite.List{Cases: runs, Devices: []string{"cuda"}}, 1},
 		"a fault":                     {file, fault, suite.List{Cases: runs}, 1},
 		"a fault behind a skip":       {file, noTorch, suite.List{Cases: skips, Files: []string{file}}, 1},
