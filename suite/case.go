@@ -49,6 +49,8 @@ type Worker struct {
 	Gauged float64
 	// Traits are what any test may be for: its platform and its devices.
 	Traits []string
+
+	Collects bool // it is yet to say which cases it has
 }
 
 // Options say how a suite is run.

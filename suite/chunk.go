@@ -110,6 +110,9 @@ func (c *chunk) guess(times *estimate.Times, now time.Time) {
 // is believed to take its time, where that is known: what follows must be there when it ends.
 func (c *chunk) wall(now time.Time) float64 {
 	rest := max(c.rest, 0) / c.worker.Speed()
+	if c.idle() && c.worker.collects(c) {
+		return 2 * aheadSeconds
+	}
 	if c.idle() || c.waits() {
 		return max(c.progress.Sub(now).Seconds(), 0)
 	}
@@ -313,7 +316,7 @@ func (u *underway) dismiss(now time.Time) (orders []Order) {
 		}
 	}
 	for _, id := range u.ids() {
-		if c := u.chunks[id]; c.mayWait() {
+		if c := u.chunks[id]; c.mayWait() && !c.worker.collects(c) {
 			orders = append(orders, c.dismiss())
 		}
 	}

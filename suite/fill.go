@@ -299,7 +299,7 @@ func (p *plan) ends(s slot, seconds float64, it *item) bool {
 		return true
 	}
 	for _, o := range p.slots {
-		if o.taken && !s.taken || p.full && o.last == nil {
+		if o.taken && !s.taken || p.full && o.last == nil || o.last != nil && o.w.collects(o.last) {
 			continue
 		}
 		goesOn := o.grows() && o.last.reach() < it.number

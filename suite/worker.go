@@ -21,6 +21,7 @@ type worker struct {
 	id    labmesh.WorkerID
 	slots int
 	taken int
+	asked bool // which cases it has, without an answer yet
 	machine
 	estimate.Machine
 	start    estimate.Start // what a chunk takes besides its cases
@@ -39,6 +40,10 @@ func (w *worker) room(begun int, now time.Time) int {
 	}
 	return max(w.slots-w.taken, begun)
 }
+
+// collects reports whether a chunk without cases is still at its imports there, however long others took for them.
+// It is given none, and is kept for those that only it may find.
+func (w *worker) collects(c *chunk) bool { return w.asked && c.blind && len(c.items) == 0 }
 
 // began learns from the first record of a chunk that a start takes longer than was thought, as for fixtures that all tests share. Else
 // more interpreters would be started before any has ended. One that began without cases may have waited for them.

@@ -49,3 +49,22 @@ func TestSlowImportsOfASmallSuiteAreMadeAtTheSameTime(t *testing.T) {
 		})
 	}
 }
+
+// TestAWorkerThatImportsLongerDoesSoOnce, for the tests that only it has. The others do not wait for that.
+func TestAWorkerThatImportsLongerDoesSoOnce(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := newFake("w1", "w2")
+		m.machines = map[labmesh.WorkerID]fakeMachine{"w2": {imports: 20 * time.Second, hardware: []string{"cuda"}}}
+		m.also = map[labmesh.WorkerID]string{"w2": line("test_gpu.py::test_it", "")}
+		for i := range 60 {
+			m.collected += line(fmt.Sprint("test_a.py::test_", i), "")
+		}
+		cfg := config(m)
+		cfg.TestFiles = 2
+		rep := within(t, m, cfg)
+		if each(t, m, rep, 61); rep.Took > 22*time.Second || rep.Workers["w2"].Cases != 1 {
+			t.Errorf("%s, %+v", rep.Took, rep.Workers)
+		}
+	})
+}

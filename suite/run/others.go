@@ -141,6 +141,7 @@ func (o *others) add(l suite.List) {
 func (o *others) workers() []suite.Worker {
 	all := slices.Clone(o.fleet.usable)
 	for i, w := range all {
+		all[i].Collects = o.asked[w.ID] != "" && w.ID != o.lists[0].By
 		failed := slices.ContainsFunc(o.lists, func(l suite.List) bool { return l.By == w.ID && len(l.Cases) == 0 && len(l.Errors) > 0 })
 		if failed || o.asked[w.ID] != "" && slices.Contains(o.brief, w.ID) {
 			all[i].Taken = w.Slots
