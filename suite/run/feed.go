@@ -84,6 +84,7 @@ func (r *runner) ended(t *task, info api.Task, message string, cause labmesh.Cau
 		end = suite.End{Cause: labmesh.CausePreempted} // that counts against no test
 		r.queue.SetWorkers(r.others.workers())
 	}
+	t.spare = t.spare && r.queue.Left(t.chunk.ID) == 0 // else it was stopped in its first test
 	r.queue.Ended(t.chunk.ID, src, end, time.Now())
 	delete(r.chunks, t.id)
 	if end.Started && !end.Void && !t.spare {

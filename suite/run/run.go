@@ -226,9 +226,10 @@ const needless = "there is nothing to do for it"
 
 // adopt makes chunks of the openings, now that the cases are known.
 func (r *runner) adopt() {
+	n := r.queue.Counts()
 	for _, o := range r.collector.opened {
 		c := r.queue.Opened(o.worker, o.share, time.Now())
-		o.chunk, o.spare = c, o.share == suite.Nothing && slices.ContainsFunc(r.others.lists[0].Cases, func(c suite.Case) bool { return c.Skipped == "" })
+		o.chunk, o.spare = c, o.share == suite.Nothing && n.Done() < n.Total
 		r.chunks[o.id], r.byID[c.ID] = &o.task, &o.task
 		if !o.begun.IsZero() {
 			r.queue.Started(c.ID, o.begun)
