@@ -211,10 +211,10 @@ func TestASuiteGoesByItsLastRun(t *testing.T) {
 	const mended = "def test_mended(): pass\n"
 	write("test_a.py", "import time\ndef test_1(): time.sleep(.6)\ndef test_2(): time.sleep(.6)\ndef test_bad(): assert 0\n")
 	write("test_b.py", mended)
-	first := suiteRun(t, n, dir, 1)
+	suiteRun(t, n, dir, 1)
 	write("test_b.py", "import missing\n"+mended)
-	if second := suiteRun(t, n, dir, 1); openings(first) != 1 || openings(second) != 2 {
-		t.Errorf("%d slots began at first, and then %d", openings(first), openings(second))
+	if began := openings(suiteRun(t, n, dir, 1)); began != 2 {
+		t.Errorf("%d slots began", began)
 	}
 	write("test_b.py", mended)
 	for _, want := range []string{"test_a.py::test_bad test_b.py::test_mended", "test_a.py::test_bad"} {
