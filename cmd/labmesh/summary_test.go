@@ -72,7 +72,7 @@ func TestPastIsThatOfTheBranch(t *testing.T) {
 	db := must.Get(sql.Open("duckdb", ""))(t)
 	defer db.Close()
 	must.Get(db.Exec(`CREATE TABLE distributed_tasks(task_id VARCHAR, labels JSON);
-CREATE TABLE test_results(id BIGINT, suite VARCHAR, task_id VARCHAR, "try" INTEGER, framework VARCHAR, file VARCHAR, "name" VARCHAR, parameters VARCHAR, verdict VARCHAR, seconds DOUBLE, "time" TIMESTAMP, worker_id VARCHAR)`))(t)
+CREATE TABLE test_results(id BIGINT, suite VARCHAR, task_id VARCHAR, "try" INTEGER, framework VARCHAR, file VARCHAR, "name" VARCHAR, parameters VARCHAR, verdict VARCHAR, seconds DOUBLE, "time" TIMESTAMP, worker_id VARCHAR, quarantined BOOLEAN)`))(t)
 	id := 0
 	for i, run := range []struct{ repository, branch, ended string }{ // how a to f ended: . passed, F failed, * failed and then passed, - not run
 		{"x", "main", "...F.."}, {"x", "main", "..FF.."}, {"x", "main", "...F*."}, {"x", "work", ".F.-.."}, {"x", "work", ".F.-.."}, {"y", "work", "F.FFFF"}, {"x", "work", "FFFFFF"},
@@ -82,7 +82,7 @@ CREATE TABLE test_results(id BIGINT, suite VARCHAR, task_id VARCHAR, "try" INTEG
 		for n, how := range run.ended {
 			for try, verdict := range map[rune][]string{'.': {"passed"}, 'F': {"failed"}, '*': {"failed", "passed"}}[how] {
 				id++
-				must.Get(db.Exec(`INSERT INTO test_results VALUES (?, ?, ?, ?, 'pytest', 'a.py', ?, NULL, ?, ?, ?::TIMESTAMP, 'w1')`, id, suiteID, task, try+1, string(rune('a'+n)), verdict, float64(i+1), "2026-01-0"+string(rune('1'+i))))(t)
+				must.Get(db.Exec(`INSERT INTO test_results VALUES (?, ?, ?, ?, 'pytest', 'a.py', ?, NULL, ?, ?, ?::TIMESTAMP, 'w1', false)`, id, suiteID, task, try+1, string(rune('a'+n)), verdict, float64(i+1), "2026-01-0"+string(rune('1'+i))))(t)
 			}
 		}
 	}

@@ -20,8 +20,8 @@ import (
 const (
 	pastPatience = 20 * time.Second
 	pastRowsMax  = 100_000
-	pastFilesMax = 200 // that are named in it
-	pastSlow     = 0.5 // seconds: how long a faster test took before does not matter
+	pastFilesMax = 10 << 10 // bytes of their names, which it has several times
+	pastSlow     = 0.5      // seconds: how long a faster test took before does not matter
 )
 
 // pastSQL asks for the 50 newest runs of tests before a suite, in its repository. How often a test has failed in a row is told by
@@ -29,25 +29,24 @@ const (
 // passed in it on another try, or failed in it and passed in those around it; a branch has runs around its own alone.
 const pastSQL = `WITH mine AS (
   SELECT coalesce(any_value(labels->>'repository'), '') AS repository, coalesce(any_value(labels->>'branch'), '') AS branch FROM distributed_tasks WHERE task_id = %s
-), runs AS (
-  SELECT r.file, r.name, coalesce(r.parameters, '') AS params, r.suite, coalesce(any_value(t.labels->>'branch'), '') AS branch, max(r.id) AS id, arg_max(r.seconds, r.id) AS seconds,
-    bool_or(r.verdict IN {bad}) AS bad, bool_or(r.verdict NOT IN {bad}) AS good, arg_max(r.verdict, (r.verdict NOT IN ('skipped', 'xfailed'), r.try, r.id)) NOT IN {bad} AS ok
-  FROM test_results AS r JOIN distributed_tasks AS t USING (task_id)
-  WHERE r.framework = %s AND r.suite <> %s AND r.time < %s::TIMESTAMP AND r.time > %[4]s::TIMESTAMP - INTERVAL 90 DAY AND r.verdict <> 'skipped'
-    AND coalesce(t.labels->>'repository', '') = (SELECT repository FROM mine)%[5]s AND r.id NOT IN ` + ready.Moved + `
-  GROUP BY r.file, r.name, params, r.suite
+), %s, runs AS (
+  SELECT test, min(hash(coalesce(branch, ''))) AS branch, bool_or(coalesce(branch, '') = (SELECT branch FROM mine)) AS here, max(id) AS id, arg_max(seconds, id) AS seconds,
+    bool_or(verdict IN {bad}) AS bad, bool_or(verdict NOT IN {bad}) AS good, arg_max(verdict NOT IN {bad}, weight) AS ok
+  FROM newest GROUP BY test, run
 ), placed AS (
-  SELECT *, branch = (SELECT branch FROM mine) AS here FROM runs
-  QUALIFY row_number() OVER (PARTITION BY file, name, params, here ORDER BY id DESC) <= 50
+  FROM runs QUALIFY rank() OVER (PARTITION BY test, here ORDER BY id DESC) <= %d
 ), judged AS (
-  SELECT *, bad AND (good OR coalesce(lag(ok) OVER w AND lead(ok) OVER w, false)) AS flaky, here OR NOT bool_or(here) OVER (PARTITION BY file, name, params) AS counts
-  FROM placed WINDOW w AS (PARTITION BY file, name, params, branch ORDER BY id)
+  SELECT *, bad AND (good OR coalesce(lag(ok) OVER w AND lead(ok) OVER w, false)) AS flaky, here OR NOT bool_or(here) OVER (PARTITION BY test) AS counts
+  FROM placed WINDOW w AS (PARTITION BY test, branch ORDER BY id)
 ), told AS (
-  SELECT *, coalesce(max(id) FILTER (ok AND counts) OVER (PARTITION BY file, name, params), -1) AS well FROM judged
+  SELECT *, coalesce(max(id) FILTER (ok AND counts) OVER (PARTITION BY test), -1) AS well FROM judged
+), counted AS (
+  SELECT max(id) AS id, count(*) AS runs, count(*) FILTER (bad) AS bad, count(*) FILTER (flaky) AS flaky, count(*) FILTER (counts AND id > well) AS failing,
+    coalesce(median(seconds) FILTER (ok), 0) AS median, coalesce(max(seconds) FILTER (ok), 0) AS longest
+  FROM told GROUP BY test
 )
-SELECT to_json({file: file, name: name, params: params, runs: count(*), flaky: count(*) FILTER (flaky), failing: count(*) FILTER (counts AND id > well),
-  median: coalesce(median(seconds) FILTER (ok), 0), longest: coalesce(max(seconds) FILTER (ok), 0)})::VARCHAR
-FROM told GROUP BY file, name, params ORDER BY count(*) FILTER (bad) DESC, median(seconds) DESC`
+SELECT to_json({file: file, name: name, params: coalesce(parameters, ''), runs: runs, flaky: flaky, failing: failing, median: median, longest: longest})::VARCHAR
+FROM %s JOIN counted USING (id) ORDER BY bad DESC, median DESC`
 
 // pastQuestion is the question for the tests of a suite that failed, or were slow.
 func pastQuestion(rep *suiterun.Report) string {
@@ -67,12 +66,16 @@ func pastQuestion(rep *suiterun.Report) string {
 		}
 	}
 	slices.Sort(files)
-	only := ""
-	if files = slices.Compact(files); len(files) <= pastFilesMax {
-		only = " AND r.file IN (" + strings.Join(files, ", ") + ")"
+	before := ready.Newest{
+		Results: fmt.Sprintf("framework = %s AND suite <> %s AND time < %s::TIMESTAMP AND time > %[3]s::TIMESTAMP - INTERVAL 90 DAY",
+			quote(framework), quote(rep.ID), quote(rep.Began.UTC().Format("2006-01-02 15:04:05.000000"))),
+		Tasks:  "coalesce(repository, '') = (SELECT repository FROM mine)",
+		Series: "coalesce(branch, '') = (SELECT branch FROM mine)",
 	}
-	sql := strings.ReplaceAll(pastSQL, "{bad}", "('failed', 'error', 'crashed', 'timeout')")
-	return fmt.Sprintf(sql, quote(string(first)), quote(framework), quote(rep.ID), quote(rep.Began.UTC().Format("2006-01-02 15:04:05.000000")), only)
+	if named := strings.Join(slices.Compact(files), ", "); len(named) <= pastFilesMax {
+		before.Results += " AND file IN (" + named + ")"
+	}
+	return fmt.Sprintf(strings.ReplaceAll(pastSQL, "{bad}", ready.Bad), quote(string(first)), before.SQL(), ready.Runs, ready.Results("SELECT id FROM counted"))
 }
 
 // pastOf asks the ledger what earlier runs say of the tests of a suite that failed, or were slow.

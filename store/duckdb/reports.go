@@ -15,46 +15,34 @@ type reportView struct {
 	sql  string
 }
 
-// casesSQL has, as cases, the results of tests that were not skipped, with the repository that they are of: tests of two
+// casesSQL has, as cases, the newest results of tests that were not skipped, with the repository that they are of: tests of two
 // may have the same names. One that does not say is taken for the same as one that does. What several tests share, such as a
 // fixture of the session, each interpreter takes down: where that failed for the same reason more than once in a run, one test has the error.
-const casesSQL = `again AS (
+func casesSQL(of ready.Newest) string {
+	return of.SQL() + `, again AS (
 		SELECT id FROM test_results WHERE verdict = 'error' AND regexp_matches(message, '^in teardown: (fixture \S+ of|tearDown(Class|Module) \()')
 		QUALIFY row_number() OVER (PARTITION BY coalesce(suite, task_id), regexp_extract(message, '^[^\n]*'),
 			coalesce(nullif(regexp_extract(message, '(?m)^E +(\S.*)$', 1), ''), regexp_replace(message, '\nthis test: [^\n]*', '')) ORDER BY id) > 1
 	),
+	homes AS (SELECT test, max(repository) AS repository FROM blocks GROUP BY test HAVING count(repository) < count(*)),
 	cases AS (
-		SELECT r.* REPLACE (CASE WHEN id IN (FROM again) THEN 'passed' ELSE verdict END AS verdict), coalesce(t.labels->>'$.repository', max(t.labels->>'$.repository') OVER (PARTITION BY framework, file, r.name, parameters), '') AS repository
-		FROM test_results r LEFT JOIN distributed_tasks t ON t.task_id = r.task_id WHERE verdict <> 'skipped' AND r.id NOT IN ` + ready.Moved + `
+		SELECT r.* REPLACE (coalesce(r.repository, homes.repository, '') AS repository), verdict IN ` + ready.Bad + ` AND id NOT IN (FROM again) AS failed
+		FROM newest r LEFT JOIN homes USING (test)
 	)`
+}
 
-// reportRuns is how many of the newest runs of a test case a report looks at.
-const reportRuns = 50
-
-// runsSQL has, as newest, a row for each test case and each run of a suite in which it was not
-// skipped: good says that it passed in one of its tries, bad that it did not in
-// one, ok how its last try ended. n counts runs back from the newest one.
+// runsSQL has, as numbered, a row for each run of each test that had trouble lately: good says that it passed in one of its tries,
+// failure is the id of the last one that did not, ok how its last try ended. n counts runs back from the newest one.
 func runsSQL() string {
-	return fmt.Sprintf(casesSQL+`,
-	tries AS (
-		SELECT repository, framework, file, name, parameters, coalesce(suite, task_id) AS run, id, time, try, verdict, seconds,
-			message, worker_id, task_id, attempt, log_ref, quarantined,
-			verdict IN ('failed', 'error', 'crashed', 'timeout') AS failed
-		FROM cases
-	),
+	return casesSQL(ready.Newest{Series: "repository", Troubled: true}) + fmt.Sprintf(`,
 	runs AS (
-		SELECT repository, framework, file, name, parameters, run, max(id) AS id, max(time) AS time,
-			bool_or(NOT failed) AS good, bool_or(failed) AS bad,
-			NOT arg_max(failed, (verdict <> 'xfailed', try, id)) AS ok, bool_or(NOT failed AND try > 1) AS retried,
-			arg_max(message, id) FILTER (failed) AS message, arg_max(verdict, id) FILTER (failed) AS bad_verdict,
-			arg_max(worker_id, id) FILTER (failed) AS bad_worker, arg_max(task_id, id) FILTER (failed) AS bad_task,
-			arg_max(log_ref, id) FILTER (failed) AS bad_log, bool_or(quarantined) AS quarantined
-		FROM tries GROUP BY repository, framework, file, name, parameters, run
+		SELECT repository, test, max(id) AS id, max(time) AS time, bool_or(NOT failed) AS good, max(id) FILTER (failed) AS failure,
+			NOT arg_max(failed, weight) AS ok, bool_or(NOT failed AND try > 1) AS retried, bool_or(quarantined) AS quarantined
+		FROM cases GROUP BY repository, test, run
 	),
-	newest AS (
-		SELECT *, row_number() OVER (PARTITION BY repository, framework, file, name, parameters ORDER BY id DESC) AS n
-		FROM runs QUALIFY n <= %d
-	)`, reportRuns)
+	numbered AS (
+		SELECT *, rank() OVER (PARTITION BY repository, test ORDER BY id DESC) AS n FROM runs QUALIFY n <= %d
+	)`, ready.Runs)
 }
 
 // wilson is the lower bound of the 95 % confidence interval of k in n.
@@ -65,67 +53,63 @@ func wilson(k, n string) string {
 // reports are the views, in the order of their names.
 func reports() []reportView { return slices.Concat(benchReports(), testReports()) }
 
+// testReports count by numbers. Only then do they look up names and a message, in the result that has the id of their row.
 func testReports() []reportView {
+	named := ready.Results("SELECT id FROM counted")
+	const platform = "(SELECT map(list(w.worker_id), list(w.capabilities->>'$.platform')) FROM worker_nodes w)[worker_id]"
 	return []reportView{
 		{"failing_tests", `WITH ` + runsSQL() + `,
-	since AS (
-		SELECT *, min(n) FILTER (ok) OVER (PARTITION BY repository, framework, file, name, parameters) AS last_ok FROM newest
+	lately AS (
+		FROM numbered QUALIFY coalesce(n < min(n) FILTER (ok) OVER (PARTITION BY repository, test), true)
+	),
+	counted AS (
+		SELECT repository, arg_min(failure, n) AS id, count(*) AS runs, min(time) AS since, max(time) AS last, arg_min(quarantined, n) AS quarantined
+		FROM lately GROUP BY repository, test
 	)
-	SELECT framework, file, name, parameters,
-		arg_min(bad_verdict, n) AS verdict, count(*) AS runs, min(time) AS since, max(time) AS last,
-		arg_min(message, n) AS message, arg_min(bad_worker, n) AS worker_id, arg_min(bad_task, n) AS task_id,
-		arg_min(bad_log, n) AS log_ref, arg_min(quarantined, n) AS quarantined, repository
-	FROM since WHERE NOT ok AND (last_ok IS NULL OR n < last_ok)
-	GROUP BY repository, framework, file, name, parameters
+	SELECT framework, file, name, parameters, verdict, runs, since, last, message, worker_id, task_id, log_ref, c.quarantined, repository
+	FROM ` + named + ` JOIN counted c USING (id)
 	ORDER BY last DESC, file, name, parameters`},
 
 		{"flaky_tests", `WITH ` + runsSQL() + `,
 	judged AS (
-		SELECT *, bad AND (good OR
-			lag(ok) OVER (PARTITION BY repository, framework, file, name, parameters ORDER BY n) AND
-			lead(ok) OVER (PARTITION BY repository, framework, file, name, parameters ORDER BY n)) AS flaky
-		FROM newest
+		SELECT *, failure IS NOT NULL AND (good OR lag(ok) OVER w AND lead(ok) OVER w) AS flaky
+		FROM numbered WINDOW w AS (PARTITION BY repository, test ORDER BY n)
 	),
 	counted AS (
-		SELECT repository, framework, file, name, parameters, count(*) AS runs,
+		SELECT repository, arg_min(failure, n) FILTER (flaky) AS said, coalesce(said, max(id)) AS id, count(*) AS runs,
 			count(*) FILTER (flaky OR retried) AS flaky_runs, count(*) FILTER (NOT ok) AS failed_runs,
-			max(time) FILTER (flaky OR retried) AS last_flaky, arg_min(message, n) FILTER (flaky) AS message,
-			arg_min(quarantined, n) AS quarantined
-		FROM judged GROUP BY repository, framework, file, name, parameters
+			max(time) FILTER (flaky OR retried) AS last_flaky, arg_min(quarantined, n) AS quarantined
+		FROM judged GROUP BY repository, test HAVING flaky_runs > 0
 	)
 	SELECT framework, file, name, parameters, runs, flaky_runs, failed_runs, flaky_runs / runs AS rate,
-		` + wilson("flaky_runs", "runs") + ` AS rate_at_least, last_flaky, message, quarantined, repository
-	FROM counted WHERE flaky_runs > 0
+		` + wilson("flaky_runs", "runs") + ` AS rate_at_least, last_flaky, if(id = said, message, NULL) AS message, c.quarantined, repository
+	FROM ` + named + ` JOIN counted c USING (id)
 	ORDER BY rate_at_least DESC, file, name, parameters`},
 
-		{"slowest_tests", fmt.Sprintf(`WITH `+casesSQL+`,
-	newest AS (
-		SELECT * FROM cases
-		QUALIFY row_number() OVER (PARTITION BY repository, framework, file, name, parameters ORDER BY id DESC) <= %d
+		{"slowest_tests", `WITH ` + casesSQL(ready.Newest{Series: "repository"}) + fmt.Sprintf(`,
+	counted AS (
+		SELECT repository, count(*) AS runs, median(seconds) AS median_seconds, quantile_cont(seconds, 0.95) AS p95_seconds,
+			max(seconds) AS max_seconds, sum(seconds) AS total_seconds, coalesce(arg_max(id, seconds), max(id)) AS id
+		FROM (FROM cases QUALIFY rank() OVER (PARTITION BY repository, test ORDER BY id DESC) <= %d) GROUP BY repository, test
 	)
-	SELECT framework, file, name, parameters, count(*) AS runs, median(seconds) AS median_seconds,
-		quantile_cont(seconds, 0.95) AS p95_seconds, max(seconds) AS max_seconds, sum(seconds) AS total_seconds,
-		arg_max(worker_id, seconds) AS slowest_worker, repository
-	FROM newest GROUP BY repository, framework, file, name, parameters
-	ORDER BY median_seconds DESC, file, name, parameters`, reportRuns)},
+	SELECT framework, file, name, parameters, runs, median_seconds, p95_seconds, max_seconds, total_seconds, worker_id AS slowest_worker, repository
+	FROM `+named+` JOIN counted USING (id)
+	ORDER BY median_seconds DESC, file, name, parameters`, ready.Runs)},
 
-		{"tests_by_platform", fmt.Sprintf(`WITH `+casesSQL+`,
+		{"tests_by_platform", `WITH ` + casesSQL(ready.Newest{Series: "repository", Kind: platform}) + fmt.Sprintf(`,
 	placed AS (
-		SELECT r.*, coalesce(w.capabilities->>'$.platform', 'unknown') AS platform,
-			verdict IN ('failed', 'error', 'crashed', 'timeout') AS failed
-		FROM cases r LEFT JOIN worker_nodes w ON w.worker_id = r.worker_id
-		QUALIFY row_number() OVER (PARTITION BY repository, framework, file, name, parameters, platform ORDER BY id DESC) <= %d
+		SELECT *, coalesce(`+platform+`, 'unknown') AS platform FROM cases
+		QUALIFY rank() OVER (PARTITION BY repository, test, platform ORDER BY id DESC) <= %d
 	),
 	counted AS (
-		SELECT repository, framework, file, name, parameters, platform, count(*) AS runs, count(*) FILTER (NOT failed) AS passed,
-			count(*) FILTER (failed) AS failed, avg(seconds) AS mean_seconds, max(time) AS last,
-			arg_max(message, id) FILTER (failed) AS message
-		FROM placed GROUP BY repository, framework, file, name, parameters, platform
+		SELECT repository, test, platform, count(*) AS runs, count(*) FILTER (NOT failed) AS passed, coalesce(max(id) FILTER (failed), max(id)) AS id,
+			count(*) FILTER (failed) AS failed, avg(seconds) AS mean_seconds, max(time) AS last
+		FROM placed GROUP BY repository, test, platform
 	)
 	SELECT framework, file, name, parameters, platform, runs, passed, failed, failed / runs AS failed_rate, mean_seconds, last,
-		failed > 0 AND sum(failed) OVER cases = failed AND count(*) OVER cases > 1 AS fails_only_here, message, repository
-	FROM counted WINDOW cases AS (PARTITION BY repository, framework, file, name, parameters)
-	ORDER BY file, name, parameters, platform`, reportRuns)},
+		failed > 0 AND sum(failed) OVER cases = failed AND count(*) OVER cases > 1 AS fails_only_here, if(failed > 0, message, NULL) AS message, repository
+	FROM `+named+` JOIN counted USING (id) WINDOW cases AS (PARTITION BY repository, test)
+	ORDER BY file, name, parameters, platform`, ready.Runs)},
 	}
 }
 

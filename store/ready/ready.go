@@ -25,20 +25,20 @@ const valueBytesMax = 8 << 10
 // value is where a statement has a value. A path of JSON begins with $. or $" instead.
 var value = regexp.MustCompile(`\$[a-z]+`)
 
-// Moved is a subquery of the ids of failures that do not count: the suite gave the same try to another worker, since the first one
-// lacked something. The reports of a command may have one name for two tests.
-const Moved = `(SELECT a.id FROM test_results AS a JOIN test_results AS b ON b.suite = a.suite AND b.file = a.file
-		AND b.name = a.name AND b.parameters IS NOT DISTINCT FROM a.parameters AND b.id > a.id AND b.worker_id <> a.worker_id
-	WHERE a.verdict IN ('failed', 'error') AND a.try = 1 AND b.try = 1 AND a.framework <> 'junit' AND a.name <> ''
-		AND (b.verdict <> 'skipped' OR a.framework = 'go' AND a.verdict = 'error'))`
-
 // parts are what several statements have in common. They speak of a task t, of the results b of
 // benchmarks, and of the column message.
 var parts = strings.NewReplacer(
-	"{bad}", "('failed', 'error', 'crashed', 'timeout')",
+	"{bad}", Bad,
 	// A test that skips itself when it is tried again has not passed.
 	"{unproved}", "('skipped', 'xfailed')",
-	"{moved}", Moved,
+	"{moved}", moved("suite = $run"),
+	"{moved of chosen}", moved("id >= (SELECT min(first) FROM chosen)"),
+	"{test}", test,
+	"{results of grouped}", Results("SELECT unnest([id, since_id]) FROM grouped"),
+	"{newest of here}", Newest{
+		Results: Among("file", "SELECT file FROM here"),
+		Tasks:   "coalesce(repository = (FROM mine), true) AND first < (SELECT max(first) FROM here) AND coalesce(suite, task_id) <> $run",
+	}.SQL(),
 	"{repository}", "json_extract_string(t.labels, '$.repository')",
 	"{sha}", "coalesce(json_extract_string(t.labels, '$.git_sha'), json_extract_string(t.labels, '$.commit'))",
 	"{branch}", "json_extract_string(t.labels, '$.branch')",
