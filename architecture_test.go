@@ -111,7 +111,7 @@ var mayImport = map[string][]string{
 	"labmesh/suite":                {"labmesh", "labmesh/estimate", "labmesh/junit", "labmesh/internal/wildcard"},
 	"labmesh/internal/wildcard":    {},
 	"labmesh/suite/cover":          {},
-	"labmesh/suite/run":            {"labmesh", "labmesh/api", "labmesh/estimate", "labmesh/suite", "labmesh/where"},
+	"labmesh/suite/run":            {"labmesh", "labmesh/api", "labmesh/estimate", "labmesh/store/ready", "labmesh/suite", "labmesh/where"},
 	"labmesh/sweep":                {"labmesh", "labmesh/api", "labmesh/saved", "labmesh/taskconfig", "labmesh/taskfile"},
 	"labmesh/taskconfig":           {"labmesh", "labmesh/bench"},
 	"labmesh/taskfile":             {"labmesh", "labmesh/api", "labmesh/bench", "labmesh/each", "labmesh/estimate", "labmesh/saved", "labmesh/taskconfig"},

@@ -49,9 +49,10 @@ type collected struct {
 
 // collector finds out which cases there are: from workers that have begun with a share of the suite, or from one that only collects.
 type collector struct {
-	link   *link
-	fleet  *fleet
-	others *others
+	link    *link
+	fleet   *fleet
+	others  *others
+	earlier *earlierRuns
 
 	opened   []*opening
 	asked    *opening           // which cases there are

@@ -444,7 +444,7 @@ func (m *fakeMesh) Query(_ context.Context, q api.QueryRequest) (api.QueryReply,
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	reply := api.QueryReply{Index: m.index, Columns: []string{"place", "attempt", "worker_id", "framework", "file", "name", "parameters", "verdict", "seconds", "try", "message", "log_ref", "quarantined"}}
-	if m.failedLast != nil && strings.Contains(q.SQL, "r.suite <>") {
+	if m.failedLast != nil && strings.Contains(q.SQL, "suite IS NOT NULL") {
 		if reply.Rows = m.failedLast; strings.Contains(q.SQL, "AS ago") {
 			reply.Rows = [][]any{{"", "", "before", 1.0}}
 		}

@@ -1,8 +1,12 @@
 package run
 
 import (
+	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/api"
@@ -12,28 +16,31 @@ import (
 
 // What of the past counts.
 const (
-	historyRuns  = 7  // the newest of a case
-	historyDays  = 90 // old
-	speedCases   = 5  // that a worker must have run for its speed to be known
-	filesInQuery = 200
+	historyRuns = 7  // the newest of a case
+	historyDays = 90 // old
+	speedCases  = 5  // that a worker must have run for its speed to be known
 )
+
+// historyPatience is how long a suite waits for an answer that only makes its plan better.
+const historyPatience = 5 * time.Second
 
 // recentTimes asks for the speed of each worker, in rows without a file, and for the usual time of each case. Of two that is the
 // shorter: a case that came first in an interpreter has paid for what others need too.
 const recentTimes = `WITH recent AS (
   SELECT file, name, coalesce(parameters, '') AS parameters, worker_id, seconds,
-    row_number() OVER (PARTITION BY file, name, parameters ORDER BY log_index DESC) AS n
-  FROM test_results
-  WHERE verdict IN ('passed', 'failed', 'xfailed', 'xpassed') AND seconds >= 0 AND framework = %s AND time > now()::TIMESTAMP - INTERVAL %d DAY%s
+    rank() OVER (PARTITION BY hash(file, name, parameters) ORDER BY id DESC) AS n
+  FROM test_results WHERE ` + timed + ` AND %s
   QUALIFY n <= %d),
 mid AS (SELECT file, name, parameters, quantile_disc(seconds, 0.5) AS m FROM recent GROUP BY ALL)
 SELECT NULL AS file, worker_id AS name, '' AS parameters, sum(m) / sum(seconds) AS m
 FROM recent JOIN mid USING (file, name, parameters) WHERE seconds >= 0.005 GROUP BY worker_id HAVING count(*) >= %d
 UNION ALL SELECT file, name, parameters, m FROM mid`
 
-// goTests narrows it to the Go tests of a repository, without subtests.
-const goTests = ` AND name NOT LIKE '%%/%%'
-    AND task_id IN (SELECT task_id FROM distributed_tasks WHERE type = 'test' AND coalesce(labels->>'repository', '') = %s)`
+// lastTimes asks for the time of each case in its newest run.
+const lastTimes = `SELECT file, name, coalesce(parameters, ''), arg_max(seconds, id) FROM test_results WHERE ` + timed + ` AND %s GROUP BY ALL`
+
+// timed chooses the results whose times count.
+const timed = `verdict IN ('passed', 'failed', 'xfailed', 'xpassed') AND seconds >= 0`
 
 // What the Go packages of a repository took before their first test, its Python files and classes to be set up, and the files of a
 // command in all, as chunks have told.
@@ -67,32 +74,61 @@ type history struct {
 	err     error
 }
 
-// askHistory returns a function that gives the history of the cases, once they are known. What does not depend on them is looked up
-// during the collection, and of a Go suite that is all: none of its tests runs before it is there.
-func (l *link) askHistory() func([]suite.Case) history {
+// askHistory returns a function that gives the history of the cases, once they are known. Most of it is looked up during the collection.
+func (e *earlierRuns) askHistory() func([]suite.Case) history {
+	near, far := e.cfg.earlier()+e.cfg.own("")+below(e.cfg.Paths), e.cfg.earlier() // a file of Python may have run under another repository's name
+	if e.cfg.Framework == Go {
+		near = far + " AND name NOT LIKE '%/%'" + e.cfg.own("")
+		far = near
+	}
 	answer := make(chan history, 1)
-	l.jobs.Go(func() {
+	e.jobs.Go(func() {
 		var h history
-		if l.cfg.Framework == Go {
-			h = l.readTimes(fmt.Sprintf(goTests, quote(l.cfg.Task.Labels["repository"])))
+		if e.cfg.Framework != Command {
+			h = e.readTimes(fmt.Sprintf(recentTimes, near+e.recent(), historyRuns, speedCases))
 		}
-		h.starts, h.shared = l.readStarts(), l.readNumber(sharedTimes)
+		h.starts, h.shared = e.readStarts(), e.readNumber(sharedTimes)
 		answer <- h
 	})
 	return func(cases []suite.Case) history {
-		if l.cfg.Framework == Go || l.cfg.Framework == Command {
-			return <-answer
+		h := <-answer
+		if unknown := slices.DeleteFunc(slices.Clone(cases), h.settles); len(unknown) > 0 {
+			older := e.readTimes(fmt.Sprintf(lastTimes, far+about(unknown))).seconds
+			maps.Copy(older, h.seconds)
+			h.seconds = older
 		}
-		h, known := l.readTimes(inFiles(cases)), <-answer
-		h.starts, h.shared = known.starts, known.shared
 		return h
 	}
 }
 
+// settles reports whether there is no need to look further for the time of a case.
+func (h *history) settles(c suite.Case) bool {
+	_, known := h.seconds[estimate.Work{Group: c.File, Name: c.Name, Variant: c.Params}]
+	return known || c.Whole || c.Marked || c.Skipped != ""
+}
+
+// errSlowLedger is why a question has no answer, after one had none in time.
+var errSlowLedger = fmt.Errorf("the ledger did not answer within %s", historyPatience)
+
+// consult asks the ledger what a suite can do without. A ledger that is busy keeps it waiting once.
+func (e *earlierRuns) consult(sql string) (api.QueryReply, error) {
+	if e.slow.Load() {
+		return api.QueryReply{}, errSlowLedger
+	}
+	ctx, cancel := context.WithTimeout(e.work, historyPatience)
+	defer cancel()
+	reply, err := e.cfg.Mesh.Query(ctx, api.QueryRequest{SQL: sql, MaxRows: api.QueryRowsMax})
+	if err != nil && ctx.Err() != nil {
+		e.slow.Store(true)
+		err = errSlowLedger
+	}
+	return reply, err
+}
+
 // readStarts looks up what packages, files and classes take besides their tests.
-func (l *link) readStarts() map[string]float64 {
-	sql := fmt.Sprintf(started, packageDays, quote(l.cfg.Task.Labels["repository"]), quote(string(l.cfg.Framework)))
-	reply, _ := l.cfg.Mesh.Query(l.work, api.QueryRequest{SQL: sql, MaxRows: api.QueryRowsMax}) // without an answer the run will show it
+func (e *earlierRuns) readStarts() map[string]float64 {
+	sql := fmt.Sprintf(started, packageDays, quote(e.cfg.Task.Labels["repository"]), quote(string(e.cfg.Framework)))
+	reply, _ := e.consult(sql) // without an answer the run will show it
 	starts := make(map[string]float64, len(reply.Rows))
 	for _, row := range reply.Rows {
 		if len(row) == 2 {
@@ -103,23 +139,18 @@ func (l *link) readStarts() map[string]float64 {
 }
 
 // readNumber answers a question about the earlier chunks of a Python suite of the same name; 0 where nobody knows.
-func (l *link) readNumber(question string) float64 {
-	if l.cfg.Framework != Pytest && l.cfg.Framework != Unittest {
+func (e *earlierRuns) readNumber(question string) float64 {
+	if e.cfg.Framework != Pytest && e.cfg.Framework != Unittest {
 		return 0
 	}
-	chunks := fmt.Sprintf(earlierChunks, quote(strings.TrimSuffix(TaskName(l.cfg.Name+", "), "…")), quote(l.cfg.Task.Labels["repository"]), historyRuns)
-	reply, err := l.cfg.Mesh.Query(l.work, api.QueryRequest{SQL: chunks + question})
-	if err != nil || len(reply.Rows) != 1 || len(reply.Rows[0]) != 1 {
-		return 0
-	}
-	return asNumber(reply.Rows[0][0])
+	chunks := fmt.Sprintf(earlierChunks, quote(strings.TrimSuffix(TaskName(e.cfg.Name+", "), "…")), quote(e.cfg.Task.Labels["repository"]), historyRuns)
+	reply, _ := e.consult(chunks + question)
+	return onlyNumber(reply)
 }
 
-// readTimes looks up what the cases took that a condition chooses, and how fast the workers were at them.
-func (l *link) readTimes(only string) history {
-	only += " AND suite IS DISTINCT FROM " + quote(l.cfg.ID) // its first tests run while it is collected
-	sql := fmt.Sprintf(recentTimes, quote(string(l.cfg.Framework)), historyDays, only, historyRuns, speedCases)
-	reply, err := l.cfg.Mesh.Query(l.work, api.QueryRequest{SQL: sql, MaxRows: api.QueryRowsMax})
+// readTimes asks what cases took, and how fast the workers were at them.
+func (e *earlierRuns) readTimes(sql string) history {
+	reply, err := e.consult(sql)
 	h := history{seconds: make(map[estimate.Work]float64, len(reply.Rows)), speeds: map[labmesh.WorkerID]float64{}, err: err}
 	for _, row := range reply.Rows {
 		switch {
@@ -163,21 +194,6 @@ func (r *runner) recall(cases []suite.Case, h history) (start float64) {
 	}
 	starts.Renew(0)
 	return starts.OfGroup("").Seconds
-}
-
-// inFiles narrows a query to the files of cases, when they are few.
-func inFiles(cases []suite.Case) string {
-	seen := map[string]bool{}
-	names := []string{"NULL"} // there may be no cases
-	for _, c := range cases {
-		if !seen[c.File] {
-			seen[c.File] = true
-			if names = append(names, quote(c.File)); len(names) > filesInQuery {
-				return ""
-			}
-		}
-	}
-	return " AND file IN (" + strings.Join(names, ", ") + ")"
 }
 
 func asText(v any) string {

@@ -69,7 +69,7 @@ func (c *collector) open() {
 		c.begin(slots, suite.Openings(len(slots), cfg.TestFiles, 1, part), cfg.TestFiles)
 	}
 	if cfg.TestFiles > 0 && len(slots) > 1 {
-		busy := int(c.link.readNumber(fmt.Sprintf(slotsBusy, cfg.TestFiles)))
+		busy := int(c.earlier.readNumber(fmt.Sprintf(slotsBusy, cfg.TestFiles)))
 		c.begin(slots, suite.Openings(len(slots), cfg.TestFiles, busy, part), max(cfg.TestFiles, busy))
 		if busy == 0 && (len(cfg.Paths) != 1 || !strings.Contains(cfg.Paths[0], "::")) {
 			busy = slotsForFile * cfg.TestFiles

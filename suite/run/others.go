@@ -160,6 +160,17 @@ func (o *others) ids(by labmesh.WorkerID) (ids []string) {
 	return ids
 }
 
+// cases are those of all workers; nil while one is yet to say which it has.
+func (o *others) cases() (all []suite.Case) {
+	if len(o.asked) > 0 && o.link.cfg.LastFailed { // else what it adds runs anyway
+		return nil
+	}
+	for _, l := range o.lists {
+		all = append(all, l.Cases...)
+	}
+	return all
+}
+
 // awaited reports whether an answer is still to be waited for, with nothing else to do. The first collection took overhead seconds.
 // Lacking says that tests were skipped, or not collected.
 func (o *others) awaited(overhead float64, lacking bool) bool {

@@ -89,7 +89,7 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 	f := &fleet{link: l, fitted: l.began, fits: map[labmesh.WorkerID]fit{}, heard: map[labmesh.WorkerID]int{}, able: map[labmesh.WorkerID]bool{}}
 	o := &others{link: l, fleet: f, news: make(chan listed, askedMost), asked: map[labmesh.WorkerID]labmesh.TaskID{}, begun: map[labmesh.WorkerID]bool{}}
 	r := &runner{
-		cfg: &cfg, link: l, fleet: f, others: o, collector: &collector{link: l, fleet: f, others: o, tells: make(chan *told)},
+		cfg: &cfg, link: l, fleet: f, others: o, collector: &collector{link: l, earlier: &earlierRuns{link: l}, fleet: f, others: o, tells: make(chan *told)},
 		chunks: map[labmesh.TaskID]*task{}, byID: map[suite.ChunkID]*task{}, agreed: make(chan agreed), shares: map[labmesh.WorkerID]Share{}, told: map[string]bool{},
 	}
 	ready := make(chan struct{})
@@ -120,7 +120,7 @@ func (r *runner) all(ctx context.Context) error {
 		return err
 	}
 	r.fleet.look()
-	historyOf := r.link.askHistory()
+	historyOf := r.collector.earlier.askHistory()
 	first, err := r.collector.collect(ctx)
 	if err == nil && ctx.Err() == nil {
 		r.fleet.look()

@@ -1,0 +1,121 @@
+package run
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/api"
+	"github.com/labmesh/labmesh/estimate"
+	"github.com/labmesh/labmesh/internal/must"
+	_ "github.com/labmesh/labmesh/store/duckdb" // for its driver
+	"github.com/labmesh/labmesh/suite"
+)
+
+// oldMesh has DuckDB answer. Ann ran its suite on main once a day for 80 days, and 70 days ago on the branch work.
+// The test daily took as many seconds as the run is days old. The test rare last ran 40 days ago, and failed.
+type oldMesh struct {
+	Mesh
+	db *sql.DB
+}
+
+func oldRuns(t *testing.T, branch string) *earlierRuns {
+	t.Helper()
+	db := must.Get(sql.Open("duckdb", ""))(t)
+	t.Cleanup(func() { must.Do(t, db.Close()) })
+	must.Get(db.Exec(`CREATE TABLE distributed_tasks AS SELECT day, 't' || day AS task_id, 'test' AS type, '' AS name, 'ann' AS submitted_by, '{}'::JSON AS config,
+  now()::TIMESTAMP - to_days(day) AS create_time, create_time AS end_time, '{"framework":"pytest","passed":1,"failed":0}'::JSON AS result,
+  json_object('repository', 'r', 'suite', 's' || day, 'branch', if(day = 70, 'work', 'main')) AS labels FROM range(1, 81) AS days(day);
+CREATE TABLE test_results AS SELECT (100 - day) * 100 + since AS id, 's' || day AS suite, task_id, 1 AS try, 'w1' AS worker_id, 'pytest' AS framework, 'tests/it''s.py' AS file,
+  test AS name, NULL::VARCHAR AS parameters, if(day = fails, 'failed', 'passed') AS verdict, day::DOUBLE AS seconds, create_time AS time
+  FROM distributed_tasks, (VALUES ('daily', 1, 70), ('rare', 40, 40)) AS tests(test, since, fails) WHERE day >= since`))(t)
+	cfg := &Config{Mesh: oldMesh{db: db}, ID: "now", Tests: Tests{Framework: Pytest, Paths: []string{"./tests"}}, Choice: Choice{By: "ann"},
+		Task: labmesh.Spec{Labels: map[string]string{"repository": "r", "branch": branch}}}
+	return &earlierRuns{link: &link{cfg: cfg, work: t.Context(), began: time.Now()}}
+}
+
+func (m oldMesh) Query(ctx context.Context, q api.QueryRequest) (reply api.QueryReply, err error) {
+	rows, err := m.db.QueryContext(ctx, q.SQL)
+	if err != nil {
+		return reply, err
+	}
+	defer rows.Close()
+	reply.Columns, err = rows.Columns()
+	for err == nil && rows.Next() {
+		row, into := make([]any, len(reply.Columns)), make([]any, len(reply.Columns))
+		for i := range row {
+			into[i] = &row[i]
+		}
+		err, reply.Rows = rows.Scan(into...), append(reply.Rows, row)
+	}
+	return reply, errors.Join(err, rows.Err())
+}
+
+func oldCases() (cases []suite.Case) {
+	for _, name := range []string{"daily", "rare", "new"} {
+		cases = append(cases, suite.Case{File: "tests/it's.py", Name: name})
+	}
+	return cases
+}
+
+func TestOnlyTheNewestRunsAreRecent(t *testing.T) {
+	t.Parallel()
+	l := oldRuns(t, "main")
+	if n := onlyNumber(must.Get(l.consult("SELECT count(*)::DOUBLE FROM test_results WHERE true" + l.recent()))(t)); n != historyRuns {
+		t.Errorf("%g results are recent", n)
+	}
+}
+
+func TestATestThatRecentRunsLackHasItsLastTime(t *testing.T) {
+	t.Parallel()
+	h := oldRuns(t, "main").askHistory()(oldCases())
+	for name, want := range map[string]float64{"daily": 4, "rare": 40, "new": 0} {
+		if got := h.seconds[estimate.Work{Group: "tests/it's.py", Name: name}]; got != want || h.err != nil {
+			t.Errorf("%s takes %g s, want %g: %v", name, got, want, h.err)
+		}
+	}
+}
+
+func TestAFailureBeforeTheRecentRunsIsFound(t *testing.T) {
+	t.Parallel()
+	for branch, want := range map[string]string{"main": "rare", "work": "daily", "another": "rare"} {
+		p := must.Get(oldRuns(t, branch).past(oldCases()))(t)
+		if got := (&Choice{LastFailed: true}).pick(oldCases(), &p); len(got) != 1 || got[0].Name != want {
+			t.Errorf("on %s these failed last, by %s: %+v", branch, p.runs, got)
+		}
+	}
+}
+
+func TestNamesThatAStatementHasNoRoomForAreLeftOut(t *testing.T) {
+	t.Parallel()
+	var cases []suite.Case
+	for i := range 100 {
+		cases = append(cases, suite.Case{File: "a.py", Name: fmt.Sprint(strings.Repeat("n", 1000), i)})
+	}
+	if got := about(cases); got != " AND file IN ('a.py', )" {
+		t.Errorf("%.100s", got)
+	}
+}
+
+// busyMesh answers no question.
+type busyMesh struct{ Mesh }
+
+func (busyMesh) Query(ctx context.Context, _ api.QueryRequest) (api.QueryReply, error) {
+	<-ctx.Done()
+	return api.QueryReply{}, ctx.Err()
+}
+
+func TestABusyLedgerKeepsASuiteWaitingOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := &earlierRuns{link: &link{cfg: &Config{Mesh: busyMesh{}, Tests: Tests{Framework: Pytest}}, work: t.Context(), began: time.Now()}}
+		if h := l.askHistory()(oldCases()); !errors.Is(h.err, errSlowLedger) || time.Since(l.began) != historyPatience {
+			t.Errorf("after %s: %v", time.Since(l.began), h.err)
+		}
+	})
+}
