@@ -77,7 +77,7 @@ export function useEvents(f) {
  */
 export function useData(load, inputs, options = {}) {
   const [state, setState] = useState(/** @type {{data?: T, error: Error | null, loading: boolean}} */ ({ error: null, loading: true }));
-  const latest = useRef({ load, options, stop: /** @type {AbortController | null} */ (null), timer: 0, late: false });
+  const latest = useRef({ load, options, stop: /** @type {AbortController | null} */ (null), timer: 0, late: false, loaded: Promise.resolve() });
   latest.current.load = load;
   latest.current.options = options;
 
@@ -88,9 +88,9 @@ export function useData(load, inputs, options = {}) {
     l.late = false;
     l.stop?.abort();
     const stop = (l.stop = new AbortController());
-    l.load(stop.signal).then(
-      (data) => stop.signal.aborted || setState({ data, error: null, loading: false }),
-      (error) => stop.signal.aborted || setState((s) => ({ ...s, error, loading: false })),
+    l.loaded = l.load(stop.signal).then(
+      (data) => void (stop.signal.aborted || setState({ data, error: null, loading: false })),
+      (error) => void (stop.signal.aborted || setState((s) => ({ ...s, error, loading: false }))),
     );
   }, []);
 
@@ -113,7 +113,10 @@ export function useData(load, inputs, options = {}) {
 
   useEvents((events) => {
     const l = latest.current;
-    if (!l.timer && l.options.on && events.some(l.options.on)) l.timer = window.setTimeout(() => {
+    if (!l.timer && l.options.on && events.some(l.options.on)) l.timer = window.setTimeout(async () => {
+      const timer = l.timer;
+      await l.loaded; // else a slow answer never comes while events do
+      if (l.timer !== timer) return;
       l.timer = 0;
       if (document.hidden) l.late = true; // it is loaded when somebody looks
       else reload();
