@@ -22,9 +22,10 @@ const (
 	startWorth = 1.0
 	// balanceAfter is how long a chunk has waited for its slot, at least, before it is taken back for that.
 	balanceAfter = 300 * time.Millisecond
-	releaseWait  = 5 * time.Second // for an answer
 	// movesMax is how often that happens to a case. After the first time it is only for a slot that is free now.
 	movesMax = 3
+	// releaseWait is how long the answer of a chunk is waited for.
+	releaseWait = 5 * time.Second
 	// keepsAfter is how long a chunk that gave nothing is not asked again, keepsLong one that could not answer.
 	keepsAfter = time.Second
 	// keepsBriefly is for one that gave some: they may come back to it.

@@ -45,7 +45,7 @@ func (p *Suite) Reads(matters func(name string) bool) (found []Variable) {
 func variablesIn(text []byte) (names []string) {
 	for line := range bytes.Lines(text) {
 		if !bytes.Contains(line, []byte("env")) && !bytes.Contains(line, []byte("Env")) && !bytes.Contains(line, []byte("ENV")) {
-			continue // the expression takes a hundred times as long
+			continue // the expression is much slower
 		}
 		for _, m := range readsEnv.FindAllSubmatch(line, -1) {
 			for i := 1; i < len(m); i += 2 {
