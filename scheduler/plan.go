@@ -55,6 +55,7 @@ func Plan(in Input) []labmesh.Command { return Next(in).Plan }
 func Next(in Input) Decision {
 	p := newPlanner(in)
 	p.overtaken = in.Overtaken.waiting(in)
+	placeSuites(p)
 	if p.gather(); len(p.candidates) > 0 || makesWay(in.View) {
 		p.queueUp()
 		p.order.weigh(in.View, in.Now)
@@ -164,7 +165,7 @@ func (p *planner) queueUp() {
 	for c := range p.in.View.Live.Classes() {
 		q := p.queueOf(c, p.filesOf(c))
 		if (len(q.fits.list) > 0 || !p.ahead && !p.gaps && makesWay(p.in.View)) && q.advance(p) {
-			if !p.ahead && !p.gaps {
+			if !p.ahead && !p.gaps && p.done[c.ID] == nil { // else its oldest tasks are placed
 				q.hurry(p, due[c.ID], late)
 			}
 			p.order.add(q, p.in.View)
