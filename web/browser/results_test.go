@@ -2,14 +2,17 @@ package browser_test
 
 import (
 	"errors"
+	"fmt"
 	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 
+	"github.com/labmesh/labmesh/api"
 	"github.com/labmesh/labmesh/internal/must"
 	"github.com/labmesh/labmesh/lab"
 )
@@ -54,4 +57,22 @@ func TestAFailureIsToldAsNew(t *testing.T) {
 	}
 	p.do(chromedp.Click("nav a[href='#/benchmarks']"))
 	p.says("Nothing has been measured here yet")
+}
+
+func TestASuiteRunsAgainByItsButton(t *testing.T) {
+	n := start(t, lab.Config{Nodes: 1, Slots: 1}).Nodes[0]
+	suite(t, n, t.TempDir(), `<testsuite><testcase name="answers"/></testsuite>`)
+	runs := func() [][]any {
+		return must.Get(n.Client().Query(t.Context(), api.QueryRequest{SQL: "SELECT DISTINCT suite FROM test_results"}))(t).Rows
+	}
+	p := browse(t, 1280, 1000)
+	p.do(chromedp.Navigate(link(t, n)))
+	p.says("● live")
+	first := fmt.Sprintf(`"#/tasks/suite-%s"`, runs()[0][0])
+	eval[string](p, "location.hash = "+first)
+	p.says("Run again")
+	p.do(chromedp.Click("main .push button"))
+	p.until(time.Minute, "another suite", "location.hash !== "+first)
+	eval[string](p, `location.hash = "#/tests"`)
+	p.until(time.Minute, "two runs", `document.querySelectorAll("main tbody a[href^='#/tests/']").length === 2`)
 }

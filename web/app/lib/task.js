@@ -3,13 +3,23 @@
 /** @typedef {Record<string, any>} Task as POST /api/tasks takes it */
 
 /** The fields of a task that are its submitter's. */
-const own = ["type", "name", "labels", "priority", "config", "requirements", "env", "secrets", "bundle", "artifacts", "depends_on", "on_disconnect", "limits", "timeout_seconds", "queue_timeout_seconds", "max_attempts", "retry_policy"];
+const own = ["type", "name", "labels", "priority", "config", "requirements", "env", "secrets", "bundle", "artifacts", "depends_on", "depends_when", "on_disconnect", "limits", "timeout_seconds", "queue_timeout_seconds", "max_attempts", "retry_policy", "preemptible", "environment"];
 
 /** @param {any} v */
-const empty = (v) => v == null || v === "" || v === 0 || (typeof v === "object" && !Object.keys(v).length);
+const empty = (v) => !v || (typeof v === "object" && !Object.keys(v).length);
 
 /** A task as it was submitted, without what is as usual. @param {Record<string, any>} t as the API shows it @returns {Task} */
 export const specOf = (t) => Object.fromEntries(own.filter((f) => f === "config" || (f === "priority" ? t[f] !== 1 : !empty(t[f]))).map((f) => [f, t[f]]));
+
+/** The same task once more. A suite needs a new id, by which its tasks are called: see Spec.Again. @param {Record<string, any>} t @returns {Task} */
+export function onceMore(t) {
+  const spec = structuredClone(specOf(t));
+  if (spec.type !== "suite") return spec;
+  delete spec.requirements; // the mesh sets them
+  for (const once of ["start_after", "deadline", "depends_on", "depends_when"]) delete spec.config.task?.[once];
+  spec.config.suite = [...crypto.getRandomValues(new Uint8Array(5))].map((b) => b.toString(16).padStart(2, "0")).join("");
+  return { ...spec, task_id: "suite-" + spec.config.suite };
+}
 
 /**
  * The words of a command line as a shell takes them: quotes keep words together, a backslash takes the next character as it is.

@@ -2,7 +2,7 @@
 import { html, useEffect, useMemo, useRef, useState } from "../vendor/preact.js";
 import { APIError, get, post } from "../lib/api.js";
 import { route } from "../lib/route.js";
-import { commandLine, joinWords, specOf, splitWords, yaml } from "../lib/task.js";
+import { commandLine, joinWords, onceMore, splitWords, yaml } from "../lib/task.js";
 import { Copy, Head, Loading, Note, Section, TaskLink, Trouble } from "../lib/ui.js";
 
 /** @typedef {import("../lib/task.js").Task} Task */
@@ -100,7 +100,7 @@ export default function Submit() {
   const [first, setFirst] = useState(/** @type {{of?: string, task?: Task, error?: Error}} */ ({}));
   useEffect(() => {
     if (!again) return;
-    get("api/tasks/" + encodeURIComponent(again)).then((t) => setFirst({ of: again, task: specOf(t) }), (error) => setFirst({ of: again, error }));
+    get("api/tasks/" + encodeURIComponent(again)).then((t) => setFirst({ of: again, task: onceMore(t) }), (error) => setFirst({ of: again, error }));
   }, [again]);
   if (again && first.of !== again) return html`<${Head} title="Submit" /><${Loading} />`;
   return html`<${Head} title="Submit">${again && first.task && html`<span class="dim">again, as <${TaskLink} id=${again} name=${first.task.name} /></span>`}<//>

@@ -1,6 +1,6 @@
 // What became of a task, in plain words.
 import { post } from "../../lib/api.js";
-import { specOf } from "../../lib/task.js";
+import { onceMore } from "../../lib/task.js";
 
 /** @typedef {Record<string, any>} Task as the API shows it */
 
@@ -39,7 +39,7 @@ export function because(cause, error) {
 }
 
 /** Submits the same task once more. @param {Task} t @returns {Promise<{task_id: string}>} */
-export const again = (t) => post("api/tasks", specOf(t));
+export const again = (t) => post("api/tasks", onceMore(t));
 
 /** @param {string} id */
 export const cancel = (id) => post(`api/tasks/${encodeURIComponent(id)}/cancel`);
