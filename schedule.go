@@ -30,11 +30,18 @@ type Schedule struct {
 const SuiteTaskPrefix = "suite-"
 
 // Again is the same task once more. A suite gets id for its own, and an id of its task that goes with it: by these the
-// tasks are called that it submits.
+// tasks are called that it submits. They are without what held for the one time: when to start and end, and what to wait for.
 func (s *Spec) Again(id string) *Spec {
 	var config map[string]json.RawMessage
 	if s.Kind != Suite || json.Unmarshal(s.Config, &config) != nil {
 		return s
+	}
+	var task map[string]json.RawMessage
+	if json.Unmarshal(config["task"], &task) == nil {
+		for _, once := range []string{"start_after", "deadline", "depends_on", "depends_when"} {
+			delete(task, once)
+		}
+		config["task"], _ = json.Marshal(task) // it was read just now
 	}
 	next := *s
 	config["suite"], _ = json.Marshal(id) // any text can be written

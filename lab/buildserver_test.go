@@ -55,7 +55,7 @@ func TestAJobThatRunsAgainTakesUpItsSuite(t *testing.T) {
 		must.Do(t, os.WriteFile(filepath.Join(dir, "check.sh"), []byte(gatedTest), 0o600))
 		must.Do(t, os.WriteFile(filepath.Join(gate, "verdict"), nil, 0o600))
 		out := must.Get(os.Create(filepath.Join(gate, "out")))(t)
-		job := n.Command(within(t, 3*time.Minute), append([]string{"test", "--resume", "run 1", "--label", "repository=app", "--env", "GATE=" + gate, "--command", "sh {file} {junit}", "check.sh"}, try.flags...)...)
+		job := n.Command(within(t, 3*time.Minute), append([]string{"test", "--resume", "run 1", "--deadline", "1h", "--label", "repository=app", "--env", "GATE=" + gate, "--command", "sh {file} {junit}", "check.sh"}, try.flags...)...)
 		job.Dir, job.Stdout, job.Stderr, job.Env = dir, out, out, append(job.Env, "GITHUB_ACTIONS=true", "GITHUB_STEP_SUMMARY=", "BUILDKITE=")
 		must.Do(t, job.Start())
 		until(t, 2*time.Minute, "the job that "+try.what, func() bool { return len(read("starts")) >= try.starts && strings.Contains(read("out"), try.await) })

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/api"
 	"github.com/labmesh/labmesh/internal/must"
 	"github.com/labmesh/labmesh/lab"
@@ -264,4 +265,29 @@ func TestASuiteEndsAlikeWhicheverMachineHasTheDevice(t *testing.T) {
 			}
 		}
 	}
+}
+
+// TestASuiteThatNoNodeTakesEnds at its queue timeout, or when it is cancelled.
+func TestASuiteThatNoNodeTakesEnds(t *testing.T) {
+	t.Parallel()
+	n, dir := start(t, lab.Config{Nodes: 1, Slots: 1}).Nodes[0], t.TempDir()
+	must.Do(t, os.WriteFile(filepath.Join(dir, "test_a.py"), []byte("def test_a(): pass\n"), 0o600))
+	run := func(code int, args ...string) string {
+		t.Helper()
+		cmd := n.Command(within(t, time.Minute), args...)
+		out, err := cmd.Output()
+		if cmd.ProcessState.ExitCode() != code {
+			t.Fatalf("%v: %v, want %d", args, err, code)
+		}
+		return strings.TrimSpace(string(out))
+	}
+	run(0, "mine")
+	until(t, time.Minute, "word of the owner", func() bool { return must.Get(n.Client().Workers(t.Context()))(t)[0].Reason != "" })
+	run(1, "test", "--queue-timeout", "1s", dir)
+	id := run(0, "test", "--detach", "--deadline", "1h", dir)
+	if must.Get(n.Client().Task(t.Context(), labmesh.TaskID(id)))(t).Deadline == nil {
+		t.Error("its task has no deadline")
+	}
+	run(0, "cancel", id)
+	run(130, "test", "--follow", id)
 }

@@ -74,8 +74,8 @@ func TestRerunLeavesNothingOut(t *testing.T) {
 	if got := again(&d).Labels[rerunLabel]; got != "t1" {
 		t.Errorf("once more, it names %q as the first", got)
 	}
-	suite := labmesh.Spec{Kind: labmesh.Suite, Config: json.RawMessage(`{"suite":"old","framework":"pytest"}`)}
-	if next := suite.Again("new"); next.TaskID != "suite-new" || string(next.Config) != `{"framework":"pytest","suite":"new"}` || suite.TaskID != "" {
+	suite := labmesh.Spec{Kind: labmesh.Suite, Config: json.RawMessage(`{"suite":"old","framework":"pytest","task":{"priority":2,"deadline":"2026-01-01T00:00:00Z","depends_on":["a"]}}`)}
+	if next := suite.Again("new"); next.TaskID != "suite-new" || string(next.Config) != `{"framework":"pytest","suite":"new","task":{"priority":2}}` || suite.TaskID != "" {
 		t.Errorf("a suite once more: %+v", next)
 	}
 }

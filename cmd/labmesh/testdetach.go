@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/api"
@@ -17,6 +18,9 @@ import (
 	"github.com/labmesh/labmesh/cmd/labmesh/detect"
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
+
+// reportWithin is how long a suite has after its deadline to end its tests and report. One that no node runs ends only then.
+const reportWithin = 30 * time.Second
 
 // handOver has the mesh run a suite, and follows it unless it is to be left alone. A suite that was
 // submitted with the same key before is followed in its place. taken is false where no node of the mesh can run it.
@@ -29,7 +33,10 @@ func (r *testRun) handOver(ctx context.Context, cfg *suiterun.Config) (taken boo
 	}
 	spec := labmesh.Spec{
 		Kind: labmesh.Suite, Name: suiterun.TaskName(cfg.Name), Priority: cfg.Task.Priority, Config: config, Bundle: cfg.Task.Bundle, Labels: cfg.Task.Labels, IdempotencyKey: f.key,
-		TaskID: labmesh.TaskID(api.SuiteTaskPrefix + cfg.ID),
+		TaskID: labmesh.TaskID(api.SuiteTaskPrefix + cfg.ID), QueueTimeoutSeconds: cfg.Task.QueueTimeoutSeconds,
+	}
+	if !cfg.Task.Deadline.IsZero() {
+		spec.Deadline = cfg.Task.Deadline.Add(reportWithin)
 	}
 	var reply api.SubmitReply
 	if f.resume != "" {
@@ -153,7 +160,11 @@ func suiteReportOf(ctx context.Context, c *client.Client, t api.TaskDetail) (*su
 		if t.Error != "" {
 			err = errors.New(string(t.Error))
 		}
-		return nil, exitError{exitFailed, fmt.Sprintf("the suite %s ended without a report: %v", t.ID, err)}
+		code := exitFailed
+		if t.Status == labmesh.Cancelled {
+			code = exitInterrupted
+		}
+		return nil, exitError{code, fmt.Sprintf("the suite %s ended without a report: %v", t.ID, err)}
 	}
 	defer body.Close()
 	rep := new(suiterun.Report)

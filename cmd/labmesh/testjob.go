@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -67,6 +68,7 @@ func (r *testRun) submit(ctx context.Context, spec labmesh.Spec) (reply api.Subm
 // settings, so that no job of a matrix reports the results of another.
 func (r *testRun) resume(ctx context.Context, spec labmesh.Spec, job suiterun.Job) (api.SubmitReply, error) {
 	job.Suite, job.Recent, job.Task.Env = "", nil, maps.Clone(job.Task.Env) // they differ with each checkout
+	job.Task.StartAfter, job.Task.Deadline = time.Time{}, time.Time{}       // and these with each try, where they are given as durations
 	delete(job.Task.Env, labmesh.RootVariable)
 	delete(job.Task.Env, suiterun.PytestAt)
 	same, err := json.Marshal([]any{r.f.resume, spec.Name, job})
