@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/state"
 )
 
 // placeSuites places the tasks that take no slot, also on workers that are full or kept free. A suite must run before its tests can
@@ -47,4 +48,29 @@ func suiteHosts(p *planner) (hosts []*candidate) {
 	}
 	rank(hosts)
 	return hosts
+}
+
+// orphans cancels the tasks of suites that have ended. A suite does that itself, unless its node was lost or its key revoked.
+// Those that wait are found when they are next.
+func orphans(v state.View) (out []labmesh.Command) {
+	look := func(t *labmesh.Task) {
+		if !t.OfSuite() || t.Phase == labmesh.Cancelling || len(out) == PlanMax {
+			return
+		}
+		s, known := v.Task(labmesh.TaskID(labmesh.SuiteTaskPrefix + t.Spec.Labels["suite"]))
+		if known && s.Spec.Kind == labmesh.Suite && s.Phase.Final() && s.By == t.By {
+			out = append(out, labmesh.CancelTask{ID: t.ID, By: "the leader", Reason: "its suite has ended"})
+		}
+	}
+	for w := range v.Workers() {
+		for t := range v.Live.Held(w.ID) {
+			look(t)
+		}
+	}
+	for class := range v.Live.Classes() {
+		for _, t := range v.Live.Queue(class.ID, nil, 1, nil) {
+			look(t)
+		}
+	}
+	return out
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/scheduler"
 )
 
 func withSuites(id labmesh.WorkerID) labmesh.Worker {
@@ -49,4 +50,37 @@ func TestASuiteKeepsAwayFromABenchmark(t *testing.T) {
 	m.starts(t, "")
 	m.join(withSuites("b"))
 	m.starts(t, "suite@b")
+}
+
+func TestTheTasksOfASuiteEndWithIt(t *testing.T) {
+	t.Parallel()
+	m := newMesh()
+	m.join(labmesh.Worker{ID: "w", Slots: 4, Kinds: []labmesh.Kind{labmesh.Test}})
+	m.submitSuite("suite-over")
+	m.submitSuite("suite-live")
+	tasks := []struct {
+		id    labmesh.TaskID
+		suite string
+		want  labmesh.Phase
+	}{
+		{"suite-over-1", "over", labmesh.Cancelling},
+		{"suite-live-1", "live", labmesh.Running},
+		{"suite-terminal-1", "terminal", labmesh.Running},
+		{"rerun", "over", labmesh.Running},
+		{"suite-over-2", "over", labmesh.Cancelled},
+	}
+	for _, one := range tasks {
+		m.apply(labmesh.SubmitTask{ID: one.id, Spec: &labmesh.Spec{Kind: labmesh.Test, Labels: map[string]string{"suite": one.suite}}})
+	}
+	m.step(t)
+	m.apply(labmesh.CancelTask{ID: "suite-over"})
+	m.apply(scheduler.Tend(m.input())...)
+	for _, one := range tasks {
+		if got := m.task(one.id).Phase; got != one.want {
+			t.Errorf("%s is %s, want %s", one.id, got, one.want)
+		}
+	}
+	if more := scheduler.Tend(m.input()); len(more) > 0 {
+		t.Errorf("once more: %v", more)
+	}
 }

@@ -50,9 +50,9 @@ const tendBusy = 250 * time.Millisecond
 const tendLeast = 10 * time.Millisecond
 
 // Tend says what has to be done because time has passed: workers that are not
-// heard of any more are lost, deadlines have passed, waits before a retry are over.
+// heard of any more are lost, deadlines have passed, waits before a retry are over, suites have left tasks behind.
 func Tend(in Input) []labmesh.Command {
-	var out []labmesh.Command
+	out := orphans(in.View)
 	for w := range in.View.Workers() {
 		if w.Status == labmesh.WorkerOffline {
 			continue
