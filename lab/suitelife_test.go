@@ -72,6 +72,9 @@ func TestASuiteOutlivesItsNode(t *testing.T) {
 	if err != nil || task.Attempts != 2 || task.Status != labmesh.Completed {
 		t.Errorf("after %d attempts the suite is %s: %v", task.Attempts, task.Status, err)
 	}
+	if last := task.Ended.Sub(task.Started.Time).Seconds(); rep.Seconds <= last+1 { // a lease lay between them
+		t.Errorf("it says that it took %g s, and its last attempt alone took %g s", rep.Seconds, last)
+	}
 	one, err := left.Client().Suite(ctx, string(id))
 	list, err2 := left.Client().Suites(ctx, 5, "")
 	if err != nil || err2 != nil || one.Suite != rep.Suite || one.Framework != "pytest" || !strings.Contains(string(one.Counts), `"passed":40`) ||

@@ -13,6 +13,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/labmesh/labmesh"
@@ -79,10 +80,15 @@ func (r *Runner) Run(ctx context.Context, a worker.Attempt) labmesh.Outcome {
 	if cause, message, stopped := worker.Stopped(ctx); stopped && cause == labmesh.CauseWorkerLost {
 		return labmesh.Outcome{Cause: cause, Error: message}
 	}
+	o := outcome(ctx, rep, err) // with the time of this attempt; the report has that of all
+	if at := slices.IndexFunc(a.Task.History, func(one labmesh.Attempt) bool { return !one.Started.IsZero() }); at >= 0 {
+		before := max(a.Task.Assigned.Sub(a.Task.History[at].Started), 0) // both are by the clock of the mesh
+		rep.Began, rep.Took = rep.Began.Add(-before), rep.Took+before
+	}
 	if kept := keep(a.Keep(), rep); kept != nil {
 		said.note("labmesh: the report could not be kept: %v", kept)
 	}
-	return outcome(ctx, rep, err)
+	return o
 }
 
 // outcome is how the task of a suite ends.
