@@ -16,6 +16,7 @@ import (
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/api"
+	"github.com/labmesh/labmesh/client"
 	"github.com/labmesh/labmesh/internal/must"
 	"github.com/labmesh/labmesh/lab"
 )
@@ -290,4 +291,18 @@ func TestASuiteThatNoNodeTakesEnds(t *testing.T) {
 	}
 	run(0, "cancel", id)
 	run(130, "test", "--follow", id)
+}
+
+// TestAFailedPartOfASuiteFailsAgain, also one that was given its tests while it ran, as with --failed-first.
+func TestAFailedPartOfASuiteFailsAgain(t *testing.T) {
+	t.Parallel()
+	pythonFor(t, "pytest")
+	n, dir := start(t, lab.Config{Nodes: 1, Slots: 1}).Nodes[0], t.TempDir()
+	must.Do(t, os.WriteFile(filepath.Join(dir, "test_a.py"), []byte("def test_a(): assert 0\n"), 0o600))
+	id := must.Get(n.Command(t.Context(), "rerun", "--failed", "--suite", suiteRun(t, n, dir, 1, "--failed-first").Suite).Output())(t)
+	must.Do(t, n.Client().Wait(within(t, time.Minute), []labmesh.TaskID{labmesh.TaskID(bytes.TrimSpace(id))}, func(v client.Verdict) {
+		if !strings.Contains(v.Error, "1 failed") {
+			t.Errorf("%+v", v)
+		}
+	}))
 }

@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"maps"
 	"strings"
 
@@ -11,6 +13,7 @@ import (
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/api"
 	"github.com/labmesh/labmesh/client"
+	suiterun "github.com/labmesh/labmesh/suite/run"
 )
 
 const (
@@ -63,6 +66,9 @@ not failed too. Prints the ids of the new tasks, one a line.`,
 				if err != nil {
 					return named(err, string(id))
 				}
+				if err := nameTests(ctx, c, &t); err != nil {
+					return err
+				}
 				if !taken[t.ID] {
 					taken[t.ID], specs = true, append(specs, again(&t))
 				}
@@ -79,6 +85,27 @@ not failed too. Prints the ids of the new tasks, one a line.`,
 	flags.StringVar(&suite, "suite", "", "with --failed, the parts of the test suite with this `ID` in place of whole suites")
 	f.bind(flags)
 	return cmd
+}
+
+// nameTests has a part of a suite name the tests that it ran.
+func nameTests(ctx context.Context, c *client.Client, t *api.TaskDetail) (err error) {
+	if t.Kind != labmesh.Test || t.Labels[suiteLabel] == "" || !strings.HasPrefix(string(t.ID), api.SuiteTaskPrefix) {
+		return nil
+	}
+	t.Config, err = suiterun.Again(t.ID, t.Config, func(id string) (*suiterun.Report, error) {
+		whole, err := c.Task(ctx, labmesh.TaskID(api.SuiteTaskPrefix+id))
+		if err != nil {
+			return nil, err
+		}
+		if !whole.Status.Final() {
+			return nil, errors.New("its suite has not ended")
+		}
+		return suiteReportOf(ctx, c, whole)
+	})
+	if err != nil {
+		return exitError{exitFailed, fmt.Sprintf("%s cannot run again by itself: %v; `labmesh test --last-failed` runs what has failed", t.ID, err)}
+	}
+	return nil
 }
 
 // again is a task that does what t did.
@@ -108,7 +135,11 @@ func specOf(t *api.TaskDetail) labmesh.Spec {
 // specLike is what a task was asked to do.
 func specLike(ctx context.Context, c *client.Client, id string) (labmesh.Spec, error) {
 	t, err := c.Task(ctx, labmesh.TaskID(id))
-	return specOf(&t), named(err, id)
+	if err != nil {
+		return labmesh.Spec{}, named(err, id)
+	}
+	err = nameTests(ctx, c, &t)
+	return specOf(&t), err
 }
 
 // failedTasks are those that did not complete and are wanted: of tasks that are the same the newest counts. The parts of a suite

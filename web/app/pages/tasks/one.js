@@ -23,11 +23,12 @@ export default function One({ id }) {
   });
   if (!t) return html`<${Head} title="Task" /><${Trouble} error=${error} retry=${reload} />${!error && html`<${Loading} />`}`;
   const running = live.includes(t.status), attempts = attemptsOf(t);
+  const dealt = t.type === "test" && Boolean(t.config?.share); // its suite gave it tests while it ran: alone it would run none
   return html`
     <${Head} title=${t.name || id}><${State} of=${t.status} />
       ${may("submit") && html`<span class="push">
         ${running && t.status !== "cancelling" && html`<${Act} key="cancel" tone="danger" sure="Really cancel it?" act=${() => cancel(id)}>Cancel<//>`}
-        ${!running && html`<${Act} key="again" act=${async () => go(href("tasks", [(await again(t)).task_id]))}>Run again<//> <a href=${href("submit", [], { again: id })}>change it first</a>`}</span>`}
+        ${!running && !dealt && html`<${Act} key="again" act=${async () => go(href("tasks", [(await again(t)).task_id]))}>Run again<//> <a href=${href("submit", [], { again: id })}>change it first</a>`}</span>`}
     <//>
     <${Trouble} error=${error} retry=${reload} />
     <${Standing} task=${t} hosts=${hosts} />
