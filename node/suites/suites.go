@@ -16,6 +16,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/api"
 	"github.com/labmesh/labmesh/output"
@@ -118,7 +120,7 @@ func outcome(ctx context.Context, rep *run.Report, err error) labmesh.Outcome {
 	default:
 		o.Error = fmt.Sprintf("%d of %d tests failed", rep.Counts.Bad, rep.Counts.Total)
 		if n := len(rep.Errors); n > 0 {
-			o.Error += fmt.Sprintf(", %d files could not be collected", n)
+			o.Error += ", " + english.Plural(n, "file", "") + " could not be collected"
 		}
 		if rep.Stopped != "" {
 			o.Error += "; " + rep.Stopped

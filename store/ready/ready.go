@@ -34,6 +34,7 @@ var parts = strings.NewReplacer(
 	"{moved}", moved("suite = $run"),
 	"{moved of chosen}", moved("id >= (SELECT min(first) FROM chosen)"),
 	"{test}", test,
+	"{suites}", "(SELECT *, task_id[length('suite-') + 1:] AS run FROM distributed_tasks WHERE type = 'suite' AND starts_with(task_id, 'suite-'))",
 	"{results of grouped}", Results("SELECT unnest([id, since_id]) FROM grouped"),
 	"{newest of here}", Newest{
 		Results: Among("file", "SELECT file FROM here"),

@@ -76,3 +76,27 @@ func TestASuiteRunsAgainByItsButton(t *testing.T) {
 	eval[string](p, `location.hash = "#/tests"`)
 	p.until(time.Minute, "two runs", `document.querySelectorAll("main tbody a[href^='#/tests/']").length === 2`)
 }
+
+// TestASuiteThatCouldNotCollectHasNotPassed, whether other tests of it have or none ran.
+func TestASuiteThatCouldNotCollectHasNotPassed(t *testing.T) {
+	n, dir := start(t, lab.Config{Nodes: 1, Slots: 1}).Nodes[0], t.TempDir()
+	must.Do(t, os.WriteFile(filepath.Join(dir, "test_a.py"), []byte("def test_a(): pass\n"), 0o600))
+	must.Do(t, os.WriteFile(filepath.Join(dir, "test_b.py"), []byte("import missing\ndef test_b(): pass\n"), 0o600))
+	for _, path := range []string{filepath.Join(dir, "test_b.py"), dir} {
+		cmd := n.Command(t.Context(), "test", path)
+		if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != 1 {
+			t.Fatalf("%v: %s", err, out)
+		}
+	}
+	p := browse(t, 1280, 1000)
+	p.do(chromedp.Navigate(link(t, n)))
+	p.says("● live")
+	p.do(chromedp.Click("nav a[href='#/tests']"))
+	p.says("Runs of suites")
+	p.until(time.Minute, "two failed runs", `document.querySelector("main tbody").innerText.match(/failed/g)?.length === 2`)
+	p.do(chromedp.Click("main tbody tr:first-child a"))
+	p.says("1 file could not be collected")
+	if eval[bool](p, `document.body.innerText.includes("Nothing failed")`) {
+		t.Error("it says that nothing failed")
+	}
+}

@@ -6,7 +6,7 @@ import { useData } from "../lib/live.js";
 import { href, route } from "../lib/route.js";
 import { Choice, Empty, Filter, Head, Loading, Pages, Section, State, Table, Time, Trouble, WorkerLink } from "../lib/ui.js";
 import Case from "./tests/case.js";
-import { CaseLink, Commit, LogLink, seconds } from "./tests/parts.js";
+import { aboutTests, CaseLink, Commit, LogLink, runName, seconds } from "./tests/parts.js";
 import Run from "./tests/run.js";
 
 const size = 50; // rows of a page
@@ -26,9 +26,6 @@ export default function Tests() {
 /** @param {Record<string, string>} query */
 const first = (query) => Math.max(0, Math.floor(Number(query.cursor)) || 0);
 
-/** @param {{type: string}} e */
-const aboutTests = (e) => e.type === "tests_recorded";
-
 function Runs() {
   const { query } = route.value;
   const { data, error, reload } = useData((signal) => report("test-runs", { q: query.q, branch: query.branch, limit: size, from: query.cursor }, signal), [query.q, query.branch, query.cursor], { on: aboutTests, after: 3000 });
@@ -47,12 +44,15 @@ function Runs() {
       <//>`}`;
 }
 
-/** How a run ended, in one state. @param {any} r */
-export const ending = (r) => (r.failed ? html`<${State} of="failed">${count(r.failed)} failed<//>` : html`<${State} of="passed">passed<//>`);
+/** How a run stands, in one state. Its own task has the last word, where it has one. @param {any} r */
+function ending(r) {
+  if (r.status ? r.status === "completed" : !r.failed) return html`<${State} of="passed">passed<//>`;
+  return r.failed ? html`<${State} of="failed">${count(r.failed)} failed<//>` : html`<${State} of=${r.status} />`;
+}
 
 /** @type {import("../lib/ui.js").Column<any>[]} */
 const runColumns = [
-  { name: "suite", cell: (r) => r.name || r.run },
+  { name: "suite", cell: (r) => runName(r) || r.run },
   { name: "ended", cell: (r) => html`<${Time} at=${r.ended} />` },
   { name: "result", cell: (r) => html`${ending(r)}${r.flaky > 0 && html` <${State} of="flaky">${count(r.flaky)} flaky<//>`}` },
   { name: "tests", num: true, cell: (r) => count(r.cases) },

@@ -4,7 +4,7 @@ import { report } from "../../lib/api.js";
 import { count, counted, duration } from "../../lib/format.js";
 import { useData } from "../../lib/live.js";
 import { Copy, Empty, Figure, Head, Loading, Note, Section, State, Table, Time, Trouble, WorkerLink } from "../../lib/ui.js";
-import { CaseLink, Commit, LogLink, seconds } from "./parts.js";
+import { aboutTests, CaseLink, Commit, LogLink, runName, seconds } from "./parts.js";
 
 const casesMax = 200; // tests of a group that it can name
 const casesStep = 50; // and how many at once
@@ -25,11 +25,12 @@ const marks = {
 
 /** @param {{run: string}} props */
 export default function Run({ run }) {
-  /** @param {{type: string, tests?: any}} e */
-  const on = (e) => e.type === "tests_recorded";
-  const { data, error, reload } = useData(async (signal) => (await report("test-run", { run }, signal))[0], [run], { on, after: 3000 });
-  const title = data?.name || run;
+  const { data, error, reload } = useData(async (signal) => (await report("test-run", { run }, signal))[0], [run], { on: aboutTests, after: 3000 });
+  const title = runName(data ?? {}) || run;
   if (!data) return html`<${Head} title=${title} />${error ? html`<${Trouble} error=${error} retry=${reload} />` : html`<${Loading} />`}`;
+  const unwell = data.status && data.status !== "completed" && html`<${Note} tone=${data.error ? "bad" : "idle"}>
+    <${State} of=${data.status} /> ${data.error ?? "It has not ended"}. For its report: <code>labmesh test --follow ${run}</code><//>`;
+  if (!data.cases && unwell) return html`<${Head} title=${title}><a href="#/tests">all runs</a><//>${unwell}`;
   if (!data.cases) return html`<${Head} title=${title} /><${Empty} title="No results of a run with this id are here">It may have recorded none yet. <a href="#/tests">All runs</a><//>`;
   return html`
     <${Head} title=${title}><a href="#/tests">all runs</a><span class="dim">${data.framework}, ended <${Time} at=${data.ended} />${(data.sha || data.branch) && html`, <${Commit} sha=${data.sha} branch=${data.branch} />`}</span><//>
@@ -42,7 +43,8 @@ export default function Run({ run }) {
       <${Figure} n=${duration((Date.parse(data.ended) - Date.parse(data.began)) / 1000)} name="took" />
       <${Figure} n=${duration(data.seconds)} name="test time" />
     </div>
-    <${Failures} run=${run} failed=${data.failed + data.quarantined} newest=${data.last} />
+    ${unwell}
+    ${(!unwell || data.failed + data.quarantined > 0) && html`<${Failures} run=${run} failed=${data.failed + data.quarantined} newest=${data.last} />`}
     ${data.flaky > 0 && html`<${Retried} run=${run} flaky=${data.flaky} newest=${data.last} />`}
     <div class="columns"><${Slowest} run=${run} cases=${data.cases} newest=${data.last} /><${Machines} run=${run} newest=${data.last} /></div>`;
 }
