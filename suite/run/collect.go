@@ -82,7 +82,7 @@ func (c *collector) collect(ctx context.Context) (list suite.List, err error) {
 	for try := 1; ; try++ {
 		id := c.link.cfg.taskID(fmt.Sprintf("collect-%d", try))
 		switch told, err := c.collectBy(ctx, id); {
-		case ctx.Err() == nil && c.fleet.failed(err):
+		case ctx.Err() == nil && (c.fleet.failed(err) || brokeOff(err, try)):
 			continue
 		case err != nil || ctx.Err() != nil:
 			return list, err

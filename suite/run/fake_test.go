@@ -61,6 +61,7 @@ type fakeMachine struct {
 	imports   time.Duration     // that it takes longer to collect
 	lacks     map[string]string // why tests fail, by their ids
 	unable    labmesh.Cause     // by which all its tasks end
+	mended    time.Time         // when that is over; zero for never
 	skips     map[string]string // reasons, by the ids of tests
 }
 
@@ -164,7 +165,7 @@ func (m *fakeMesh) run(t *fakeTask, s labmesh.Spec) {
 	if err := json.Unmarshal(s.Config, &c); err != nil {
 		panic(err)
 	}
-	if w := cmp.Or(s.Requirements.WorkerID, m.workers[0]); m.machines[w].unable != "" {
+	if w := cmp.Or(s.Requirements.WorkerID, m.workers[0]); m.machines[w].unable != "" && (m.machines[w].mended.IsZero() || time.Now().Before(m.machines[w].mended)) {
 		time.Sleep(time.Second)
 		m.mu.Lock()
 		if cause := m.machines[w].unable; cause != labmesh.CauseDependency && cause != labmesh.CauseQueue {

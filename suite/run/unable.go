@@ -16,6 +16,16 @@ type endError struct{ task api.TaskDetail }
 
 func (e *endError) Error() string { return string(e.task.Error) }
 
+// brokeOff reports whether a collection is worth one more try: it made way, or lost its worker. The mesh starts one that is bound only once.
+func brokeOff(err error, try int) bool {
+	end, ok := errors.AsType[*endError](err)
+	if !ok || end.task.Attempts > 1 {
+		return false
+	}
+	cause := labmesh.Cause(end.task.Cause)
+	return cause.Recalled() || cause == labmesh.CauseWorkerLost && try < collectTries
+}
+
 // failed is unable for the task of an error.
 func (f *fleet) failed(err error) bool {
 	end, ok := errors.AsType[*endError](err)

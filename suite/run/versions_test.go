@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/suite/run"
@@ -83,6 +84,21 @@ func TestThePytestOfAnActiveEnvironmentIsEnough(t *testing.T) {
 				if s.Requirements.WorkerID != "w2" || len(s.Requirements.Tools) > 0 || s.QueueTimeoutSeconds > 0 {
 					t.Errorf("%s: %+v", s.Name, s.Requirements)
 				}
+			}
+		})
+	}
+}
+
+func TestTheOnlyWorkerCollectsAgainAfterItMadeWay(t *testing.T) {
+	t.Parallel()
+	for _, cause := range []labmesh.Cause{labmesh.CauseOwner, labmesh.CausePreempted, labmesh.CauseWorkerLost} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newFake("w1")
+			cfg := ofThree(m, run.Pytest)
+			m.lacks, cfg.TestFiles, cfg.Task.Env = true, 0, map[string]string{run.PytestAt: "w1"}
+			m.machines = map[labmesh.WorkerID]fakeMachine{"w1": {unable: cause, mended: time.Now().Add(2 * time.Second)}}
+			if rep := within(t, m, cfg); rep.Counts.Passed != 3 {
+				t.Errorf("%s: %+v", cause, rep.Counts)
 			}
 		})
 	}
