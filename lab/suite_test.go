@@ -306,3 +306,13 @@ func TestAFailedPartOfASuiteFailsAgain(t *testing.T) {
 		}
 	}))
 }
+
+func TestTheJSONOfASuiteAgreesWithItsExitCode(t *testing.T) {
+	t.Parallel()
+	pythonFor(t, "pytest")
+	n, dir := start(t, lab.Config{Nodes: 1, Slots: 1}).Nodes[0], t.TempDir()
+	must.Do(t, os.WriteFile(filepath.Join(dir, "test_a.py"), []byte("import pytest\npytest.importorskip('missing')\n"), 0o600))
+	if suiteRun(t, n, dir, 2).OK {
+		t.Error("it says ok")
+	}
+}

@@ -52,7 +52,7 @@ type (
 
 func suiteJSON(rep *suiterun.Report) suiteReport {
 	out := suiteReport{
-		Suite: rep.ID, Name: rep.Name, Framework: rep.Framework, OK: rep.OK(), Began: rep.Began.UTC(), Seconds: rep.Took.Seconds(), Stopped: rep.Stopped,
+		Suite: rep.ID, Name: rep.Name, Framework: rep.Framework, Began: rep.Began.UTC(), Seconds: rep.Took.Seconds(), Stopped: rep.Stopped,
 		Counts: rep.Counts, Chunks: rep.Chunks, Known: rep.History, Workers: rep.Workers, Errors: rep.Errors, Cases: make([]suiteCase, 0, len(rep.Results)),
 	}
 	if out.Errors == nil {

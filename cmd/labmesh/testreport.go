@@ -27,11 +27,11 @@ const (
 )
 
 // report prints what came of a suite: on stdout, as text or as JSON.
-func (r *testRun) report(rep *suiterun.Report, files []brought, covered *goCovered, warnings []string) error {
+func (r *testRun) report(rep *suiterun.Report, ok bool, files []brought, covered *goCovered, warnings []string) error {
 	a, f, p := r.a, r.f, &r.p
 	if a.json {
 		out := suiteJSON(rep)
-		out.Artifacts, out.Coverage, out.Warnings = files, covered.percent(), warnings
+		out.OK, out.Artifacts, out.Coverage, out.Warnings = ok, files, covered.percent(), warnings
 		return a.printJSON(out)
 	}
 	page := page{a: a, rep: rep, width: columns(a.out), hints: newHinter(&f.ship, r.stays)}

@@ -122,6 +122,9 @@ func (r *testRun) conclude(ctx context.Context, rep *suiterun.Report, err error)
 	}
 	verdict := suiteVerdict(rep, p, err)
 	defer r.summarize(ctx, rep, cmp.Or(verdict, lacking, uncovered, missing)) // nor an older summary
+	if low := (exitError{}); verdict == nil && errors.As(lacking, &low) {
+		verdict = exitError{low.code, ""}
+	}
 	if rep.Spared {
 		a.note("labmesh: all tests of the suite are in its other parts")
 	}
@@ -134,7 +137,7 @@ func (r *testRun) conclude(ctx context.Context, rep *suiterun.Report, err error)
 			}
 		}
 		writeCoverage(a, coverage)
-		if perr := r.report(rep, files, covered, warnings); perr != nil {
+		if perr := r.report(rep, verdict == nil, files, covered, warnings); perr != nil {
 			return perr
 		}
 		noteStrangers(a, r.listed, rep, p)
@@ -144,9 +147,6 @@ func (r *testRun) conclude(ctx context.Context, rep *suiterun.Report, err error)
 	}
 	if verdict != nil || missing == nil && uncovered == nil && lacking == nil {
 		return verdict
-	}
-	if low := (exitError{}); errors.As(lacking, &low) {
-		return exitError{low.code, ""}
 	}
 	return exitError{exitNotWhole, ""} // stderr has it
 }
