@@ -20,6 +20,7 @@ import (
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/api"
 	"github.com/labmesh/labmesh/client"
+	"github.com/labmesh/labmesh/suite"
 	suiterun "github.com/labmesh/labmesh/suite/run"
 	"github.com/labmesh/labmesh/worker/artifacts"
 )
@@ -93,7 +94,7 @@ type brought struct {
 // written, as seen from the root of the suite. What several chunks wrote is there once if it is the same everywhere,
 // and else once for each chunk, with its number in the name.
 func bringArtifacts(ctx context.Context, a *app, c *client.Client, ran []suiterun.Ran, patterns []string, dir string) ([]brought, error) {
-	files, missing := suiteFiles(ctx, c, ran, patterns...)
+	files, missing := suiteFiles(ctx, c, allNumbered(ran), patterns...)
 	files = slices.DeleteFunc(files, func(f suiteFile) bool { return strings.HasPrefix(f.Path, ownArtifacts) })
 	if len(files) == 0 {
 		if missing == nil {
@@ -133,6 +134,22 @@ func bringArtifacts(ctx context.Context, a *app, c *client.Client, ran []suiteru
 	slices.SortFunc(got, func(x, y brought) int { return strings.Compare(x.Path, y.Path) })
 	noteBrought(a, got, dir)
 	return got, missing
+}
+
+// allNumbered gives numbers to the chunks that ran before another node took the suite up.
+func allNumbered(ran []suiterun.Ran) []suiterun.Ran {
+	var last suite.ChunkID
+	for _, r := range ran {
+		last = max(last, r.Chunk)
+	}
+	ran = slices.Clone(ran)
+	for i := range ran {
+		if ran[i].Chunk == 0 {
+			last++
+			ran[i].Chunk = last
+		}
+	}
+	return ran
 }
 
 // bring saves the copies of one file that chunks wrote; equal copies once.

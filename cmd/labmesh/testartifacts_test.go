@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io"
 	"maps"
 	"net/http"
 	"os"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/api"
+	"github.com/labmesh/labmesh/client"
 	"github.com/labmesh/labmesh/cmd/labmesh/detect"
 	"github.com/labmesh/labmesh/internal/must"
 	"github.com/labmesh/labmesh/suite"
@@ -135,5 +137,18 @@ func TestPatternsCountFromThePackagesOfGo(t *testing.T) {
 	p.Framework = suiterun.Go
 	if got := strings.Join(f.wanted(p), " "); got != "out/** *.log !out/x /top/a **/out/** !**/out/x" {
 		t.Error(got)
+	}
+}
+
+func TestWhatTestsWroteBeforeTheSuiteWasTakenUpComesBack(t *testing.T) {
+	t.Parallel()
+	n, dir := newFakeNode(t), t.TempDir()
+	ran := n.leaves(map[string]string{"log": "a"}, map[string]string{"log": "b"}, map[string]string{"log": "c"})
+	ran[0].Chunk, ran[1].Chunk = 0, 0
+	c := must.Get(client.New(client.Config{URL: n.URL, Key: fakeKey}))(t)
+	defer c.Close()
+	must.Get(bringArtifacts(t.Context(), newApp(nil, nil, io.Discard, os.LookupEnv), c, ran, []string{"log"}, dir))(t)
+	if files := read(t, dir); !maps.Equal(files, map[string]string{"log.chunk-3": "c", "log.chunk-4": "a", "log.chunk-5": "b"}) {
+		t.Error(files)
 	}
 }
