@@ -435,9 +435,23 @@ func (t *Task) MayRetry(cause Cause) bool {
 	return t.Failed <= t.Spec.OwnRetries()
 }
 
+// The tasks of a suite have its id under the first of these labels, or under the second where its submitter has a use for the first.
+const (
+	SuiteLabel   = "suite"
+	SuiteIDLabel = "suite_id"
+)
+
+// SuiteID is the id of the suite, of a task that is part of one.
+func (s *Spec) SuiteID() string {
+	if id := s.Labels[SuiteIDLabel]; id != "" {
+		return id
+	}
+	return s.Labels[SuiteLabel]
+}
+
 // OfSuite reports whether t runs or collects tests for a suite. It need not run again when it is stopped: the suite hands out what is left.
 func (t *Task) OfSuite() bool {
-	return t.Spec.Kind == Test && t.Spec.Labels["suite"] != "" && strings.HasPrefix(string(t.ID), SuiteTaskPrefix)
+	return t.Spec.Kind == Test && t.Spec.SuiteID() != "" && strings.HasPrefix(string(t.ID), SuiteTaskPrefix)
 }
 
 // Backoff is the wait before the attempt that follows n failed ones.

@@ -299,7 +299,7 @@ func TestAFailedPartOfASuiteFailsAgain(t *testing.T) {
 	pythonFor(t, "pytest")
 	n, dir := start(t, lab.Config{Nodes: 1, Slots: 1}).Nodes[0], t.TempDir()
 	must.Do(t, os.WriteFile(filepath.Join(dir, "test_a.py"), []byte("def test_a(): assert 0\n"), 0o600))
-	id := must.Get(n.Command(t.Context(), "rerun", "--failed", "--suite", suiteRun(t, n, dir, 1, "--failed-first").Suite).Output())(t)
+	id := must.Get(n.Command(t.Context(), "rerun", "--failed", "--suite", suiteRun(t, n, dir, 1, "--failed-first", "--label", "suite=nightly").Suite).Output())(t)
 	must.Do(t, n.Client().Wait(within(t, time.Minute), []labmesh.TaskID{labmesh.TaskID(bytes.TrimSpace(id))}, func(v client.Verdict) {
 		if !strings.Contains(v.Error, "1 failed") {
 			t.Errorf("%+v", v)

@@ -57,7 +57,7 @@ func orphans(v state.View) (out []labmesh.Command) {
 		if !t.OfSuite() || t.Phase == labmesh.Cancelling || len(out) == PlanMax {
 			return
 		}
-		s, known := v.Task(labmesh.TaskID(labmesh.SuiteTaskPrefix + t.Spec.Labels["suite"]))
+		s, known := v.Task(labmesh.TaskID(labmesh.SuiteTaskPrefix + t.Spec.SuiteID()))
 		if known && s.Spec.Kind == labmesh.Suite && s.Phase.Final() && s.By == t.By {
 			out = append(out, labmesh.CancelTask{ID: t.ID, By: "the leader", Reason: "its suite has ended"})
 		}

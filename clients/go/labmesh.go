@@ -288,6 +288,8 @@ const (
 	Start               = now.Start
 	StdinBytesMax       = now.StdinBytesMax
 	Suite               = now.Suite
+	SuiteIDLabel        = now.SuiteIDLabel
+	SuiteLabel          = now.SuiteLabel
 	SuiteTaskPrefix     = now.SuiteTaskPrefix
 	SweepBytesKept      = now.SweepBytesKept
 	SweepBytesMax       = now.SweepBytesMax

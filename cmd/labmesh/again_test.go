@@ -135,9 +135,10 @@ func TestRerunAndWait(t *testing.T) {
 	n.labmesh(t, "rerun", "--failed").want(t, 0, "t5\n", "") // of the two that are the same the newest
 	n.labmesh(t, "run", "--detach", "--name", "bad", "--label", "suite=s1", "x")
 	n.tasks["t6"].Kind = labmesh.Test
+	n.tasks["t6"].Task.Labels[rerunLabel] = "suite-s1-1"
 	n.labmesh(t, "rerun", "--failed", "t6").want(t, 2, "", "it takes task ids, or --failed")
 	n.labmesh(t, "rerun", "--failed").want(t, 0, "t7\n", "") // the part of a suite is left to the suite
-	if got := n.specs[6]; got.Labels[suiteLabel] != "" {
+	if got := n.specs[6]; got.Labels[labmesh.SuiteLabel] != "" {
 		t.Errorf("%+v", got)
 	}
 	n.labmesh(t, "rerun").want(t, 2, "", "it takes task ids, or --failed")
@@ -172,4 +173,14 @@ func TestAListOfTasksFitsATerminal(t *testing.T) {
 	if !strings.Contains(out.String(), "7c9f9a50        python3 train.py 'a…") {
 		t.Error(out.String())
 	}
+}
+
+func TestALabelDoesNotMakeATestPartOfASuite(t *testing.T) {
+	t.Parallel()
+	n := newFakeNode(t)
+	n.fate = func(s labmesh.Spec, d *api.TaskDetail) {
+		d.Task.Labels, d.Kind, d.Status = s.Labels, labmesh.Test, labmesh.Failed
+	}
+	n.labmesh(t, "run", "--detach", "--label", "suite=smoke", "x")
+	n.labmesh(t, "rerun", "--failed").want(t, 0, "t2\n", "")
 }

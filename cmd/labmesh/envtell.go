@@ -32,7 +32,7 @@ func tellInstalls(ctx context.Context, c *client.Client, suite string, note func
 			case <-ctx.Done():
 				return
 			}
-			list, err := c.Tasks(ctx, client.TaskQuery{Labels: map[string]string{"suite": suite}, Type: labmesh.Test, Limit: installsTasks})
+			list, err := c.Tasks(ctx, client.TaskQuery{Text: labmesh.SuiteTaskPrefix + suite, Type: labmesh.Test, Limit: installsTasks})
 			if err != nil || len(list.Tasks) == 0 {
 				continue
 			}

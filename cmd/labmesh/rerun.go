@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/google/uuid"
@@ -16,10 +17,8 @@ import (
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
 
-const (
-	rerunLabel = "rerun_of" // names the first of the tasks that are the same
-	suiteLabel = "suite"    // names the suite that a task runs a part of
-)
+// rerunLabel names the first of the tasks that are the same.
+const rerunLabel = "rerun_of"
 
 func newRerunCommand(a *app) *cobra.Command {
 	var failed bool
@@ -89,7 +88,7 @@ not failed too. Prints the ids of the new tasks, one a line.`,
 
 // nameTests has a part of a suite name the tests that it ran.
 func nameTests(ctx context.Context, c *client.Client, t *api.TaskDetail) (err error) {
-	if t.Kind != labmesh.Test || t.Labels[suiteLabel] == "" || !strings.HasPrefix(string(t.ID), api.SuiteTaskPrefix) {
+	if t.Kind != labmesh.Test || !strings.HasPrefix(string(t.ID), api.SuiteTaskPrefix) {
 		return nil
 	}
 	t.Config, err = suiterun.Again(t.ID, t.Config, func(id string) (*suiterun.Report, error) {
@@ -145,20 +144,26 @@ func specLike(ctx context.Context, c *client.Client, id string) (labmesh.Spec, e
 // failedTasks are those that did not complete and are wanted: of tasks that are the same the newest counts. The parts of a suite
 // are left to the suite, unless it is named.
 func failedTasks(ctx context.Context, c *client.Client, f *chosenFlags, suite string) (ids []labmesh.TaskID, err error) {
-	q := client.TaskQuery{}
-	if suite != "" {
-		f.labels = append(f.labels, suiteLabel+"="+strings.TrimPrefix(suite, api.SuiteTaskPrefix))
+	var list []api.Task
+	for _, label := range []string{labmesh.SuiteLabel, labmesh.SuiteIDLabel} {
+		chosen := *f
+		if suite != "" {
+			chosen.labels = append(slices.Clone(f.labels), label+"="+strings.TrimPrefix(suite, api.SuiteTaskPrefix))
+		}
+		if list, err = chosen.tasks(ctx, c, client.TaskQuery{}); err != nil || len(list) > 0 || suite == "" {
+			break
+		}
 	}
-	list, err := f.tasks(ctx, c, q)
 	newest := map[string]int{}
 	for i, t := range list {
 		newest[orElse(t.Labels[rerunLabel], string(t.ID))] = i
 	}
 	for i, t := range list {
-		if suite == "" && t.Kind == labmesh.Test && t.Labels[suiteLabel] != "" {
+		first := orElse(t.Labels[rerunLabel], string(t.ID))
+		if suite == "" && t.Kind == labmesh.Test && strings.HasPrefix(first, api.SuiteTaskPrefix) {
 			continue
 		}
-		if newest[orElse(t.Labels[rerunLabel], string(t.ID))] == i && (t.Status == labmesh.Failed || t.Status == labmesh.TimedOut) {
+		if newest[first] == i && (t.Status == labmesh.Failed || t.Status == labmesh.TimedOut) {
 			ids = append(ids, t.ID)
 		}
 	}

@@ -91,7 +91,7 @@ func inUse(view state.View) []string {
 		if t.Group != nil {
 			names[string(t.Group.ID)] = true
 		}
-		suite := t.Spec.Labels["suite"]
+		suite := t.Spec.SuiteID()
 		if t.Spec.Kind == labmesh.Suite {
 			var job struct{ Suite string }
 			_ = json.Unmarshal(t.Spec.Config, &job) // one that cannot be read runs no tests

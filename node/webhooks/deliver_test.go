@@ -28,7 +28,8 @@ func TestEventsAreChosenAndDescribed(t *testing.T) {
 		m.run(labmesh.SubmitTask{ID: "t1", Project: "vision", Spec: &labmesh.Spec{Kind: labmesh.Custom, Retry: &labmesh.RetryPolicy{MaxRetries: 1}}}, exit3)
 		m.apply(labmesh.CancelTask{ID: "t1", By: "ada"})
 		m.run(labmesh.SubmitTask{ID: "t2", Spec: &labmesh.Spec{Kind: labmesh.Custom, Name: "train"}}, exit3)
-		m.run(labmesh.SubmitTask{ID: "part", Spec: &labmesh.Spec{Kind: labmesh.Test, Labels: map[string]string{"suite": "s1"}}}, exit3)
+		m.run(labmesh.SubmitTask{ID: "own", Spec: &labmesh.Spec{Kind: labmesh.Test, Labels: map[string]string{"suite": "smoke"}}}, exit3)
+		m.run(labmesh.SubmitTask{ID: "suite-s1-1", Spec: &labmesh.Spec{Kind: labmesh.Test, Labels: map[string]string{"suite": "s1"}}}, exit3)
 		m.run(labmesh.SubmitTask{ID: "suite-s1", Spec: &labmesh.Spec{Kind: labmesh.Suite, Config: []byte(`{"suite":"s1"}`)}}, labmesh.Outcome{Cause: labmesh.CauseTests, Error: "1 of 9 tests failed"})
 		m.run(labmesh.SubmitTask{ID: "suite-s2", Spec: &labmesh.Spec{Kind: labmesh.Suite, Config: []byte(`{"suite":"s2"}`), Labels: main}}, labmesh.Outcome{OK: true, Result: []byte(`{"counts":{"total":9,"passed":8}}`)})
 		m.apply(labmesh.PutSweep{Sweep: labmesh.Sweep{ID: "sw", Name: "lr", Project: "vision", Cells: 2}}, labmesh.StopSweep{ID: "sw", Reason: "enough"})
@@ -41,6 +42,7 @@ func TestEventsAreChosenAndDescribed(t *testing.T) {
 		slices.Sort(lines)
 		const want = `default suite.failed: Suite s1 failed: 1 of 9 tests failed
 default task.failed: Task "train" (t2) failed on lab1: exit code 3
+default task.failed: Task own failed on lab1: exit code 3
 default worker.lost: Worker "lab1" (w1) was lost: silent
 default worker.quarantined: Worker "lab1" (w1) was quarantined: all fails
 label suite.passed: Suite s2 on main passed: 8 of 9 tests passed

@@ -109,7 +109,7 @@ func (p *page) describe(e *store.Event) (name, subject string, data api.WebhookD
 }
 
 func describeTask(e *store.Event, t *labmesh.Task, d *api.WebhookData) string {
-	if t.Spec.Kind == labmesh.Test && t.Spec.Labels["suite"] != "" {
+	if t.OfSuite() {
 		return "" // a part of a suite, which has one verdict
 	}
 	d.Task, d.Kind, d.Name, d.Project, d.Labels, d.By, d.Sweep = t.ID, t.Spec.Kind, cut(t.Spec.Name), t.Project, t.Spec.Labels, t.By, t.Sweep

@@ -38,7 +38,7 @@ func chosen(p *labmesh.Prunable) (from string, args []any, err error) {
 	}
 	if len(p.Keep) > 0 {
 		// The tasks of a sweep are called SWEEP.1, those of a group GROUP.r1.
-		for _, name := range []string{"task_id", `regexp_replace(task_id, '\.r?[0-9]+$', '')`, "coalesce(labels->>'suite', '')"} {
+		for _, name := range []string{"task_id", `regexp_replace(task_id, '\.r?[0-9]+$', '')`, "coalesce(labels->>'suite_id', labels->>'suite', '')"} {
 			add(name+" NOT IN (SELECT unnest(?::VARCHAR[]))", p.Keep)
 		}
 	}

@@ -62,7 +62,7 @@ const (
 	sharedTimes = `SELECT median(coalesce((result->>'shared_seconds')::DOUBLE, 0)) FROM chunks`
 	// slotsBusy is how many slots the tests of their last run would keep busy for half a second, if they were so many: else it ran some only.
 	slotsBusy = `SELECT greatest(least(count(*), sum(seconds) * 2), 1) FROM test_results
-WHERE suite = (SELECT arg_max(labels->>'suite', end_time) FROM chunks) HAVING count(*) >= %d`
+WHERE suite = (SELECT arg_max(` + suiteID + `, end_time) FROM chunks) HAVING count(*) >= %d`
 )
 
 // history is what the ledger knows of earlier runs. Without it a suite runs too, only less well planned.

@@ -26,7 +26,7 @@ const (
 // recentRuns asks when the oldest of the runs began that have so many times the results of the largest one.
 const recentRuns = `WITH runs AS (
   SELECT min(create_time) AS began, sum(TRY_CAST(result->>'passed' AS DOUBLE) + TRY_CAST(result->>'failed' AS DOUBLE)) AS n
-  FROM distributed_tasks AS t WHERE %s AND create_time > now()::TIMESTAMP - INTERVAL %d DAY AND (result->>'framework') = %s GROUP BY labels->>'suite')
+  FROM distributed_tasks AS t WHERE %s AND create_time > now()::TIMESTAMP - INTERVAL %d DAY AND (result->>'framework') = %s GROUP BY ` + suiteID + `)
 SELECT floor(epoch(min(began))) FROM (FROM runs QUALIFY sum(n) OVER (ORDER BY began DESC) - n < least(%d * max(n) OVER (), %d))`
 
 // recent is a condition that chooses the results since the recent runs of the repository began.

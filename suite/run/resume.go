@@ -22,7 +22,7 @@ func (r *runner) settle(ctx context.Context) error {
 	var left []labmesh.TaskID
 	err := r.link.again(func() error {
 		reply, err := r.cfg.Mesh.Query(r.link.work, api.QueryRequest{MaxRows: api.QueryRowsMax, SQL: fmt.Sprintf(
-			`SELECT task_id FROM distributed_tasks WHERE type = 'test' AND status NOT IN ('completed', 'failed', 'cancelled') AND (labels->>'suite') = %s`, quote(r.cfg.ID))})
+			`SELECT task_id FROM distributed_tasks WHERE type = 'test' AND status NOT IN ('completed', 'failed', 'cancelled') AND %s = %s`, suiteID, quote(r.cfg.ID))})
 		for _, row := range reply.Rows {
 			left = append(left, labmesh.TaskID(asText(row[0])))
 		}

@@ -101,11 +101,15 @@ func (c *Config) spec(conf chunkConfig, name string) labmesh.Spec {
 	tools := slices.Concat(s.Requirements.Tools, needs)
 	slices.Sort(tools)
 	s.Requirements.Tools = slices.Compact(tools)
-	labels := map[string]string{"suite": c.ID}
-	maps.Copy(labels, c.Task.Labels)
-	s.Labels = labels
+	s.Labels = map[string]string{labmesh.SuiteLabel: c.ID}
+	if maps.Copy(s.Labels, c.Task.Labels); s.SuiteID() != c.ID {
+		s.Labels[labmesh.SuiteIDLabel] = c.ID
+	}
 	return s
 }
+
+// suiteID is [labmesh.Spec.SuiteID] in SQL.
+const suiteID = `coalesce(labels->>'suite_id', labels->>'suite')`
 
 // taskID names a task of the suite: other attempts have other names for theirs.
 func (c *Config) taskID(name string) labmesh.TaskID {

@@ -21,3 +21,14 @@ func TestAChunkIsToldWhatWasAsked(t *testing.T) {
 		}
 	}
 }
+
+func TestAChunkNamesItsSuiteWhateverItsLabels(t *testing.T) {
+	t.Parallel()
+	for _, own := range []string{"nightly", ""} {
+		cfg := Config{ID: "s1"}
+		cfg.Task.Labels = map[string]string{"suite": own}
+		if s := cfg.chunkSpec("id", &suite.Chunk{}, nil); s.SuiteID() != "s1" || s.Labels["suite"] != own {
+			t.Errorf("with the label suite=%s: %v", own, s.Labels)
+		}
+	}
+}
