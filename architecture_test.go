@@ -82,7 +82,7 @@ var mayImport = map[string][]string{
 	"labmesh/node/rpc":             {"labmesh", "labmesh/consensus"},
 	"labmesh/node/service":         {"labmesh", "labmesh/internal/sleep", "labmesh/api", "labmesh/bench", "labmesh/consensus", "labmesh/content", "labmesh/crontab", "labmesh/estimate", "labmesh/internal/disk", "labmesh/sweep", "labmesh/where", "labmesh/light", "labmesh/mesh", "labmesh/node/attempts", "labmesh/node/backup", "labmesh/node/datadir", "labmesh/node/files", "labmesh/node/gateway", "labmesh/node/httpapi", "labmesh/node/ledger", "labmesh/node/rpc", "labmesh/node/vault", "labmesh/output", "labmesh/scheduler", "labmesh/security", "labmesh/state", "labmesh/stdio", "labmesh/store", "labmesh/taskconfig", "labmesh/worker"},
 	"labmesh/node/simtest":         {"labmesh", "labmesh/worker"},
-	"labmesh/node/suites":          {"labmesh", "labmesh/api", "labmesh/worker", "labmesh/output", "labmesh/suite", "labmesh/suite/run"},
+	"labmesh/node/suites":          {"labmesh", "labmesh/api", "labmesh/worker", "labmesh/output", "labmesh/suite", "labmesh/suite/cover", "labmesh/suite/run"},
 	"labmesh/node/telemetry":       {"labmesh", "labmesh/internal/disk", "labmesh/internal/sleep", "labmesh/state"},
 	"labmesh/node/upgrade":         {"labmesh", "labmesh/internal/sleep", "labmesh/api", "labmesh/consensus", "labmesh/mesh", "labmesh/node/rpc"},
 	"labmesh/node/vault":           {"labmesh", "labmesh/internal/sleep", "labmesh/consensus", "labmesh/mesh", "labmesh/node/datadir", "labmesh/node/rpc", "labmesh/security", "labmesh/state"},

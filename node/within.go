@@ -17,7 +17,6 @@ import (
 	"github.com/labmesh/labmesh/node/httpapi"
 	"github.com/labmesh/labmesh/node/service"
 	"github.com/labmesh/labmesh/node/suites"
-	"github.com/labmesh/labmesh/suite/run"
 )
 
 // within is a listener that this process alone can reach.
@@ -59,7 +58,7 @@ func (l *within) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 
 // suites runs the suites that the mesh gives this node. Each speaks the node's API as whoever submitted it.
 func (r *replicaNode) suites() *suites.Runner {
-	return &suites.Runner{Mesh: func(t *labmesh.Task) (run.Mesh, func(), error) {
+	return &suites.Runner{Mesh: func(t *labmesh.Task) (suites.Mesh, func(), error) {
 		by, err := r.submitter(t)
 		if err != nil {
 			return nil, nil, err

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	osexec "os/exec"
 	"path"
@@ -15,6 +16,7 @@ import (
 	"strings"
 
 	"github.com/labmesh/labmesh/client"
+	"github.com/labmesh/labmesh/suite/cover"
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
 
@@ -70,13 +72,14 @@ func pythonCoverage(ctx context.Context, a *app, c *client.Client, p testPlan, r
 	if !asked.EvenIfFailed && !rep.OK() {
 		return "", missing
 	}
+	maps.DeleteFunc(asked.Report, func(_ string, to *string) bool { return to != nil && !p.mayWrite(a, *to) })
 	python := pythonWith(ctx, "coverage")
 	if python == "" {
 		return "", errors.Join(missing, errors.New("no python3 here has the module coverage, which merges what the workers measured: install it (pip install coverage), and run the suite again"))
 	}
 	text, total, missed, err := mergeCoverage(ctx, python, data, asked, p.Root)
 	if err = errors.Join(missing, err); err == nil && missed > 0 {
-		err = exitError{exitFailed, fmt.Sprintf("%.2f %% is less than the %g %% that are required", total, missed)}
+		err = exitError{exitFailed, cover.TooLow(total, missed)}
 	}
 	return text, err
 }

@@ -27,11 +27,11 @@ def locate(files: list[str], root: str) -> None:
         data.close()
 
 
-def report(cov: coverage.Coverage, kind: str, more: str | None) -> None:
-    """Writes a report as pytest-cov calls it: its kind, and where it goes or what it leaves out."""
+def report(cov: coverage.Coverage, kind: str, more: str | None) -> float | None:
+    """Writes a report as pytest-cov calls it: its kind, and where it goes or what it leaves out. Returns the total of one that is printed."""
     if kind.startswith("term"):
-        cov.report(show_missing=kind == "term-missing" or None, skip_covered=more == "skip-covered" or None, ignore_errors=True, file=sys.stdout)
-    elif kind == "html":
+        return cov.report(show_missing=kind == "term-missing" or None, skip_covered=more == "skip-covered" or None, ignore_errors=True, file=sys.stdout)
+    if kind == "html":
         cov.html_report(ignore_errors=True, directory=more)
     elif kind == "annotate":
         cov.annotate(ignore_errors=True, directory=more)
@@ -40,6 +40,7 @@ def report(cov: coverage.Coverage, kind: str, more: str | None) -> None:
     elif kind.startswith("markdown"):
         with open(more or "coverage.md", "a" if kind.endswith("append") else "w", encoding="utf-8") as f:
             cov.report(output_format="markdown", ignore_errors=True, file=f)
+    return None
 
 
 def warn(earlier: set[str], message: Warning | str, *_: object) -> None:
@@ -69,11 +70,9 @@ def main() -> None:
     cov.save()
     total = 0.0
     try:
-        for kind, more in asked["report"].items():
-            if kind:
-                report(cov, kind, more)
+        totals = [report(cov, kind, more) for kind, more in asked["report"].items() if kind]
         with open(os.devnull, "w", encoding="utf-8") as nowhere:
-            total = cov.report(ignore_errors=True, file=nowhere)
+            total = next(filter(None, totals), None) or cov.report(ignore_errors=True, file=nowhere)  # each report parses all sources
     except coverage.CoverageException as e:
         print(f"WARNING: no report of coverage: {e}")
     required = cov.get_option("report:fail_under") if asked["fail_under"] is None else asked["fail_under"]

@@ -145,7 +145,7 @@ func goCoverage(ctx context.Context, a *app, c *client.Client, p testPlan, rep *
 		}
 	}
 	g.packages, g.all = all.Shares()
-	if g.ask.Profile != "" {
+	if g.ask.Profile != "" && p.mayWrite(a, g.ask.Profile) {
 		missing = errors.Join(missing, saveProfile(g.ask.Profile, &all))
 	}
 	if missing != nil {

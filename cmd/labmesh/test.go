@@ -228,7 +228,8 @@ func suiteConfig(a *app, f *testFlags, p testPlan) (cfg suiterun.Config, err err
 // testPlan is what `labmesh test` runs.
 type testPlan struct {
 	detect.Suite
-	part     bool            // only one of several parts of the suite is run here
+	followed bool            // it was submitted by another command
+	foreign  bool            // and with another key
 	settings detect.Settings // of pytest
 }
 

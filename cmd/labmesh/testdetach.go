@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -54,7 +55,7 @@ func (r *testRun) handOver(ctx context.Context, cfg *suiterun.Config) (taken boo
 		a.note("labmesh: a suite with this key is there already: %s", reply.ID)
 	}
 	if f.detach {
-		a.note("labmesh: the mesh runs it; see its end with `labmesh test --follow %s`", reply.ID)
+		a.note("labmesh: the mesh runs it; see its end with `%s`", printable(f.followLine(reply.ID)))
 		if a.json {
 			return true, a.printJSON(reply)
 		}
@@ -86,8 +87,41 @@ func takeUpSuite(ctx context.Context, a *app, f *testFlags, id string) error {
 	case t.Kind != labmesh.Suite:
 		return usagef("--follow %s: that is a %s task; `labmesh logs -f %s` follows it", id, t.Kind, id)
 	}
-	run := testRun{a: a, c: c, f: f, p: testPlan{Suite: detect.Suite{Root: rootAround(here, t.Config)}}}
+	cfg, _ := suiterun.ParseJob(t.Config, "") // of one that cannot be read the task says why
+	if len(f.artifacts) == 0 && len(cfg.Task.Artifacts) > 0 {
+		a.note("labmesh: the suite keeps files that its tests write: --artifact '*' brings them")
+	}
+	run := testRun{a: a, c: c, f: f, p: testPlan{Suite: detect.Suite{Root: rootAround(here, t.Config), Args: cfg.Args}, followed: true}}
+	me, err := c.Whoami(ctx)
+	run.p.foreign = err != nil || path.Base(string(t.SubmittedBy)) != me.ID
 	return run.follow(ctx, labmesh.TaskID(id), f.onSignal == signalCancels)
+}
+
+// followLine is the command that follows a suite, and writes the files here that were asked for.
+func (f *testFlags) followLine(id labmesh.TaskID) string {
+	words := []string{"labmesh", "test", "--follow", string(id)}
+	add := func(flag string, values ...string) {
+		for _, value := range values {
+			if value != "" {
+				words = append(words, flag, shellWord(value))
+			}
+		}
+	}
+	add("--junit", f.junit)
+	add("--summary", f.told.markdown)
+	add("--html", f.told.page)
+	add("--artifact", f.artifacts...)
+	add("--artifacts-dir", f.artifactsDir)
+	return strings.Join(words, " ")
+}
+
+// mayWrite reports whether a report goes where the arguments of the suite have it, and says so if not. Somebody else may have typed them.
+func (p *testPlan) mayWrite(a *app, file string) bool {
+	if !p.foreign || file == "" || filepath.IsLocal(file) {
+		return true
+	}
+	a.note("labmesh: %s is not written: it is outside of this directory, and the suite was submitted with another key", printable(file))
+	return false
 }
 
 // rootAround is the directory here that stands for the root of a suite: above, for whoever follows it where its tests began.
@@ -129,10 +163,10 @@ func (r *testRun) follow(ctx context.Context, id labmesh.TaskID, owns bool) erro
 	_ = end(ctx, err == nil) // the report has all that counts
 	screen.end()
 	if ctx.Err() != nil && work.Err() != nil && (!owns || errors.Is(context.Cause(ctx), errHungUp)) {
-		return exitError{exitInterrupted, "the suite goes on; `labmesh test --follow " + string(id) + "` takes it up again"}
+		return exitError{exitInterrupted, "the suite goes on; `" + r.f.followLine(id) + "` takes it up again"}
 	}
 	if err != nil {
-		return fmt.Errorf("follow %s: %w; `labmesh test --follow %s` takes it up again", id, err, id)
+		return fmt.Errorf("follow %s: %w; `%s` takes it up again", id, err, r.f.followLine(id))
 	}
 	t, err := c.Task(work, id)
 	if err != nil {
@@ -142,7 +176,8 @@ func (r *testRun) follow(ctx context.Context, id labmesh.TaskID, owns bool) erro
 	if err != nil {
 		return err
 	}
-	rep.Interrupted = t.Status == labmesh.Cancelled
+	cfg, _ := suiterun.ParseJob(t.Config, "") // the report of an older node does not say that it is of a part
+	rep.Interrupted, rep.Part = t.Status == labmesh.Cancelled, cfg.Shards.Part > 0
 	r.p.Framework, r.p.Name = rep.Framework, rep.Name
 	var result struct {
 		Error string `json:"error"`

@@ -31,7 +31,7 @@ type testRun struct {
 // run takes the files to the mesh, runs the suite and reports.
 func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	a, c, f, p := r.a, r.c, r.f, &r.p
-	if p.part = cfg.Shards.Part > 0; cfg.Shards == (suite.Shards{}) {
+	if cfg.Shards == (suite.Shards{}) {
 		r.listed = cfg.Quarantine
 	}
 	var project detect.Project
@@ -115,6 +115,10 @@ func (r *testRun) conclude(ctx context.Context, rep *suiterun.Report, err error)
 	files, missing := r.artifacts(ctx, rep)
 	covered, uncovered := goCoverage(ctx, a, c, p, rep)
 	coverage, lacking := pythonCoverage(ctx, a, c, p, rep)
+	if low := (exitError{}); rep.LowCoverage != "" && (lacking != nil || p.followed) && !errors.As(lacking, &low) { // the sources are not here, or may be others
+		a.note("labmesh: coverage, as the workers count it: %s", printable(rep.LowCoverage))
+		lacking = exitError{exitFailed, rep.LowCoverage}
+	}
 	if f.junit != "" { // also of no tests: an older report must not stand
 		if werr := writeSuiteJUnit(a, f.junit, rep, p); werr != nil {
 			return werr
@@ -180,7 +184,7 @@ func suiteVerdict(rep *suiterun.Report, p testPlan, err error) error {
 		return usagef("no tests were found in %s (%s): check the paths and the selection", p.Name, p.Framework)
 	case !rep.OK():
 		return exitError{exitFailed, ""}
-	case p.Framework == suiterun.Pytest && !p.part && !slices.ContainsFunc(rep.Results, func(r suite.Result) bool { return r.Case.Skipped == "" }):
+	case rep.OnlySkippedFiles():
 		return usagef("no tests ran in %s: each of its files skipped itself; -rs says why", p.Name)
 	}
 	return nil

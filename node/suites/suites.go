@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path"
 	"path/filepath"
@@ -46,10 +47,22 @@ const (
 	progressLines = 200                    // of them in the time that it has taken, at most: a long suite says less often how far it is
 )
 
+// Mesh is what the task of a suite needs of a mesh.
+type Mesh interface {
+	run.Mesh
+	Files
+}
+
+// Files are those that attempts have left.
+type Files interface {
+	ArtifactsOf(ctx context.Context, id labmesh.TaskID, attempt int) (api.Artifacts, error)
+	ArtifactOf(ctx context.Context, id labmesh.TaskID, attempt int, path string) (io.ReadCloser, error)
+}
+
 // Runner runs tasks of kind [labmesh.Suite].
 type Runner struct {
 	// Mesh is the mesh as whoever submitted t may use it, until done is called.
-	Mesh func(t *labmesh.Task) (mesh run.Mesh, done func(), err error)
+	Mesh func(t *labmesh.Task) (mesh Mesh, done func(), err error)
 }
 
 var _ worker.Runner = (*Runner)(nil)
@@ -79,6 +92,12 @@ func (r *Runner) Run(ctx context.Context, a worker.Attempt) labmesh.Outcome {
 	cfg.By = a.Task.By
 	cfg.Mesh, cfg.Attempt, cfg.Leave, cfg.Note, cfg.Show = mesh, a.Number, leave, said.note, said.show
 	rep, err := run.Run(wanted, cfg)
+	if err == nil && rep.OK() && cfg.Framework == run.Pytest {
+		var unread error
+		if rep.LowCoverage, unread = lowCoverage(ctx, mesh, rep.Ran); unread != nil && cfg.Outputs {
+			said.note("labmesh: the mesh does not know whether the tests have covered enough: %v", unread)
+		}
+	}
 	if cause, message, stopped := worker.Stopped(ctx); stopped && cause == labmesh.CauseWorkerLost {
 		return labmesh.Outcome{Cause: cause, Error: message}
 	}
@@ -95,7 +114,8 @@ func (r *Runner) Run(ctx context.Context, a worker.Attempt) labmesh.Outcome {
 
 // outcome is how the task of a suite ends.
 func outcome(ctx context.Context, rep *run.Report, err error) labmesh.Outcome {
-	o := labmesh.Outcome{OK: err == nil && rep.OK() && (rep.Counts.Total > 0 || rep.Spared), Cause: labmesh.CauseTests, Seconds: rep.Took.Seconds()}
+	ran := rep.Counts.Total > 0 && !rep.OnlySkippedFiles() || rep.Spared
+	o := labmesh.Outcome{OK: err == nil && rep.OK() && ran && rep.LowCoverage == "", Cause: labmesh.CauseTests, Seconds: rep.Took.Seconds()}
 	result := Result{Suite: rep.ID, Counts: rep.Counts, Errors: len(rep.Errors), Stopped: rep.Stopped}
 	size := 0
 	for _, e := range rep.Errors {
@@ -117,6 +137,10 @@ func outcome(ctx context.Context, rep *run.Report, err error) labmesh.Outcome {
 		o.Error = err.Error()
 	case rep.Counts.Total == 0 && len(rep.Errors) == 0:
 		o.Error = "no tests were found: check the paths and the selection"
+	case rep.OnlySkippedFiles():
+		o.Error = "no tests ran: each file skipped itself"
+	case rep.LowCoverage != "":
+		o.Error = "coverage: " + rep.LowCoverage
 	default:
 		o.Error = fmt.Sprintf("%d of %d tests failed", rep.Counts.Bad, rep.Counts.Total)
 		if n := len(rep.Errors); n > 0 {

@@ -1,5 +1,5 @@
-// Package cover puts together what several runs of Go's tests say of the statements that they ran: profiles as
-// `go test -coverprofile` writes them. It is pure.
+// Package cover puts together what several runs of tests say of the statements that they ran: profiles as
+// `go test -coverprofile` writes them, and what coverage.py has counted. It is pure.
 package cover
 
 import (

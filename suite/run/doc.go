@@ -11,6 +11,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/labmesh/labmesh"
@@ -140,7 +141,9 @@ type Report struct {
 	Collection  labmesh.TaskID       // the task that did nothing but collect, "" where a chunk told the cases
 	Stopped     string               // why it ended before its end, "" when it did not
 	Interrupted bool
-	Spared      bool // the suite has tests, and none is in the part that was asked for
+	LowCoverage string // why the tests have not covered enough, by the node that ran the suite; "" where they have, or it does not know
+	Part        bool   // one of several parts of the suite was asked for
+	Spared      bool   // the suite has tests, and none is in the part that was asked for
 	Chunks      int
 	Workers     map[labmesh.WorkerID]Share
 	History     int   // cases whose time was known before
@@ -170,7 +173,13 @@ func (r *Report) JUnit() suite.Report {
 	}
 }
 
-// OK reports whether the suite passed.
+// OK reports whether the tests of the suite passed.
 func (r *Report) OK() bool {
 	return r.Counts.Bad == 0 && len(r.Errors) == 0 && r.Stopped == "" && r.Counts.NotRun == 0
+}
+
+// OnlySkippedFiles reports whether each file of a whole suite has skipped itself: pytest then ends as if it had found no tests.
+func (r *Report) OnlySkippedFiles() bool {
+	return r.Framework == Pytest && !r.Part && r.OK() && len(r.Results) > 0 &&
+		!slices.ContainsFunc(r.Results, func(one suite.Result) bool { return one.Case.Skipped == "" })
 }

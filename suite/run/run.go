@@ -390,10 +390,10 @@ func (r *runner) show(final bool) {
 
 func (r *runner) report() *Report {
 	rep := &Report{ID: r.cfg.ID, Name: r.cfg.Name, Framework: r.cfg.Framework, Began: r.link.began, Took: time.Since(r.link.began), Errors: r.others.errors(),
-		Collection: r.collector.collects, Chunks: len(r.byID), Workers: r.shares, History: r.history,
+		Collection: r.collector.collects, Chunks: len(r.byID), Workers: r.shares, History: r.history, Part: r.cfg.Shards.Part > 0,
 		Ran: slices.SortedFunc(slices.Values(r.ran), func(a, b Ran) int { return cmp.Compare(a.Chunk, b.Chunk) })}
 	if r.queue != nil {
-		rep.Spared = r.cfg.Shards.Part > 0 && r.queue.Counts().Total == 0 &&
+		rep.Spared = rep.Part && r.queue.Counts().Total == 0 &&
 			(len(r.cfg.Files) > 0 || slices.ContainsFunc(r.others.lists, func(l suite.List) bool { return len(l.Cases) > 0 }))
 		rep.Results, rep.Counts = r.queue.Final()
 		rep.Stopped = r.queue.Stopped()

@@ -1,16 +1,24 @@
 """Has pytest-cov measure a part of a suite, so that the parts can be merged where it was submitted."""
 import fnmatch
+import io
 import json
 import os
+import re
 import sys
+import warnings
 from typing import TYPE_CHECKING
 
 from labmesh_events import here, start
 
 if TYPE_CHECKING:
+    from coverage import Coverage
     from pytest_cov.plugin import CovPlugin
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+
+
+def hides_root(pattern: str) -> bool:
+    return fnmatch.fnmatch(os.path.join(here, "_.py"), pattern) and not fnmatch.fnmatch("/_/_.py", pattern)
 
 
 def measure_into(file: str) -> None:
@@ -21,9 +29,6 @@ def measure_into(file: str) -> None:
     os.environ["COVERAGE_FILE"] = file
     plain = coverage.Coverage.start
 
-    def hides_root(pattern: str) -> bool:
-        return fnmatch.fnmatch(os.path.join(here, "_.py"), pattern) and not fnmatch.fnmatch("/_/_.py", pattern)
-
     def begin(self: coverage.Coverage) -> None:
         coverage.Coverage.start = plain  # tests may measure too
         self.set_option("run:omit", [pattern for pattern in self.get_option("run:omit") or () if not hides_root(pattern)])
@@ -32,8 +37,8 @@ def measure_into(file: str) -> None:
     coverage.Coverage.start = begin
 
 
-def leave_reports(coverage: "CovPlugin", fail_under: "float | None") -> str:
-    """Has pytest-cov report nothing, and returns as JSON what it was to report: here it knows a part of the tests."""
+def leave_reports(coverage: "CovPlugin", fail_under: "float | None") -> dict:
+    """Has pytest-cov report nothing, and returns what it was to report: here it knows a part of the tests."""
     options = coverage.options
     if fail_under is None:  # else an argument says it
         fail_under = options.cov_fail_under or None  # where this directory asks for nothing, that of the submitter may
@@ -43,13 +48,53 @@ def leave_reports(coverage: "CovPlugin", fail_under: "float | None") -> str:
     options.cov_report, options.cov_fail_under = {}, None
     if coverage.cov_controller is not None:
         coverage.cov_controller.cov_report = {}
-    return json.dumps(asked)
+    return asked
 
 
-def say_asked(asked: str, file: str) -> None:
+def say_asked(coverage: "CovPlugin", asked: dict, file: str) -> None:
     """Is called when pytest-cov has combined its files: it would take this one for another, and warn that it cannot be read."""
+    if asked["fail_under"] and not asked["append"]:  # what earlier runs have covered is with the submitter
+        try:
+            with coverage.cov_controller.ensure_topdir():
+                asked["tally"] = tally(coverage.cov_controller.cov, asked)
+        except Exception as e:
+            print("labmesh: count what the tests covered: %r" % e, file=sys.stderr)
     with open(file + ".json", "w", encoding="utf-8") as f:
-        f.write(asked)
+        f.write(json.dumps(asked))
+
+
+def tally(cov: "Coverage", asked: dict) -> "dict | None":
+    """What a report counts, by which the node of the suite finds the total: see suite/cover/python.go. None where one is wrong on this machine."""
+    from coverage import CoverageException
+
+    if any(map(hides_root, cov.get_option("report:omit") or ())):
+        return None
+    files, analyze, root = {}, cov._analyze, os.path.join(os.path.realpath(here), "")
+
+    def count(*args: object, **named: object) -> object:
+        found = analyze(*args, **named)
+        path = os.path.realpath(found.filename)
+        if os.path.dirname(path) != os.path.realpath(HERE):
+            branches = found.missing_branch_arcs() if found.numbers.n_branches else {}
+            missed = [(line, 0) for line in found.missing] + [(line, to) for line in branches for to in branches[line]]
+            name = path[len(root):] if path.startswith(root) else re.sub(r".*/(site|dist)-packages/", "installed:", path)
+            files[name] = {"all": found.numbers.n_statements + found.numbers.n_branches, "missed": missed}
+        return found
+
+    cov._analyze = count  # the JSON report takes longer, and has no branches before 6.5
+    try:
+        with warnings.catch_warnings():
+            warnings.simplefilter("ignore")
+            cov.report(ignore_errors=True, file=io.StringIO())
+        if not files:
+            return None
+    except CoverageException as e:
+        if "No data" not in str(e) or cov.get_data().measured_files():
+            raise
+    finally:
+        del cov._analyze
+    precision = cov.get_option("report:precision") if asked["precision"] is None else asked["precision"]
+    return {"required": asked["fail_under"], "precision": precision, "files": files}
 
 
 def free_of_place(file: str) -> None:

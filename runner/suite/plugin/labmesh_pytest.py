@@ -308,7 +308,7 @@ def hooks(pytest, plugin, needs, cover, machine):
 
     class Wrapped:
         required = None  # of coverage, by arguments or the configuration
-        asked = ""  # what pytest-cov was to report
+        asked = None  # what pytest-cov was to report
 
         @pytest.hookimpl(hookwrapper=True)
         def pytest_load_initial_conftests(self, early_config: "Config") -> "Iterator[None]":
@@ -338,9 +338,9 @@ def hooks(pytest, plugin, needs, cover, machine):
                 self.asked = cover.leave_reports(coverage, session.config.option.cov_fail_under if now == self.required else now or 0)
 
         @pytest.hookimpl(tryfirst=True)
-        def pytest_sessionfinish(self) -> None:
+        def pytest_sessionfinish(self, session: "Session") -> None:
             if self.asked:
-                cover.say_asked(self.asked, plugin.plan["coverage"])
+                cover.say_asked(session.config.pluginmanager.get_plugin("_cov"), self.asked, plugin.plan["coverage"])
 
         @pytest.hookimpl(hookwrapper=True)
         def pytest_runtest_protocol(self, item):

@@ -1,0 +1,82 @@
+package lab_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/labmesh/labmesh/internal/must"
+	"github.com/labmesh/labmesh/lab"
+)
+
+// typedIn runs labmesh in a directory, wants an exit code of it, and returns what it printed.
+func typedIn(t *testing.T, n *lab.Node, dir string, code int, args ...string) (stdout, stderr string) {
+	t.Helper()
+	var out, errs strings.Builder
+	cmd := n.Command(within(t, 3*time.Minute), args...)
+	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, &out, &errs
+	if err := cmd.Run(); cmd.ProcessState.ExitCode() != code {
+		t.Fatalf("%v: %v, want %d:\n%s%s", args, err, code, &errs, &out)
+	}
+	return strings.TrimSpace(out.String()), errs.String()
+}
+
+// projectOf is a directory with these files.
+func projectOf(t *testing.T, files map[string]string) string {
+	t.Helper()
+	dir := t.TempDir()
+	for name, text := range files {
+		must.Do(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+	}
+	return dir
+}
+
+// TestTooLittleCoverageFailsASuiteThatNobodyFollows: pytest alone counts 8 of 10 statements and branches.
+func TestTooLittleCoverageFailsASuiteThatNobodyFollows(t *testing.T) {
+	t.Parallel()
+	pythonFor(t, "pytest_cov")
+	n := start(t, lab.Config{Nodes: 1, Slots: 2}).Nodes[0]
+	dir := projectOf(t, map[string]string{
+		"pytest.ini": "[pytest]\naddopts = --cov=m --cov-branch\n",
+		"m.py":       "def f(n):\n    if n == 1:\n        return 1\n    if n == 2:\n        return 2\n    return 3\n",
+		"test_a.py":  "import m, time\ndef test_it(): time.sleep(m.f(1))\n",
+		"test_b.py":  "import m, time\ndef test_it(): time.sleep(m.f(2))\n",
+	})
+	for code, required := range []string{"80", "81"} {
+		id, _ := typedIn(t, n, dir, 0, "test", "--detach", ".", "--", "--cov-fail-under", required)
+		typedIn(t, n, dir, code, "wait", id)
+		if code == 0 {
+			continue
+		}
+		if _, said := typedIn(t, n, t.TempDir(), 1, "test", "--follow", id); !strings.Contains(said, "80.00 % is less than the 81 %") {
+			t.Errorf("followed without the sources:\n%s", said)
+		}
+	}
+}
+
+func TestWhoFollowsASuiteGetsItsFiles(t *testing.T) {
+	t.Parallel()
+	n := start(t, lab.Config{Nodes: 1, Slots: 1}).Nodes[0]
+	dir := projectOf(t, map[string]string{
+		"go.mod":    "module m\ngo 1.21\n",
+		"m.go":      "package m\nimport \"os\"\nfunc F() { os.WriteFile(\"made\", []byte(\"by m.go\"), 0o600) }\n",
+		"m_test.go": "package m\nimport \"testing\"\nfunc TestF(*testing.T) { F() }\n",
+	})
+	profile := filepath.Join(t.TempDir(), "c.out")
+	_, said := typedIn(t, n, dir, 0, "test", "--detach", "--artifact", "made", ".", "--", "-coverprofile="+profile)
+	follow := strings.Fields(strings.Split(said, "`")[1])[1:]
+
+	key, _ := typedIn(t, n, dir, 0, "key", "create", "--role", "operator")
+	typedIn(t, n, t.TempDir(), 0, append([]string{"--api-key", key}, follow...)...)
+	if _, err := os.Stat(profile); err == nil {
+		t.Error("the submitter has chosen a place outside of the directory of who follows")
+	}
+	typedIn(t, n, dir, 0, follow...)
+	for _, file := range []string{profile, filepath.Join(dir, "made")} {
+		if text, err := os.ReadFile(file); !strings.Contains(string(text), "m.go") {
+			t.Errorf("%s: %q, %v", file, text, err)
+		}
+	}
+}
