@@ -80,3 +80,13 @@ func TestWhoFollowsASuiteGetsItsFiles(t *testing.T) {
 		}
 	}
 }
+
+func TestCoverageThatACrashLostIsExplained(t *testing.T) {
+	t.Parallel()
+	pythonFor(t, "pytest_cov")
+	n := start(t, lab.Config{Nodes: 1, Slots: 1}).Nodes[0]
+	dir := projectOf(t, map[string]string{".labmesh-quarantine": "*::test_b\n", "test_a.py": "import os\ndef test_a(): pass\ndef test_b(): os._exit(3)\ndef test_c(): pass\n"})
+	if _, said := typedIn(t, n, dir, 0, "test", ".", "--", "--cov=."); !strings.Contains(said, "may lack the tests that ran before test_a.py::test_b") {
+		t.Error(said)
+	}
+}

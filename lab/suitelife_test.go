@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -93,4 +95,50 @@ func stderrOf(err error) string {
 		return string(e.Stderr)
 	}
 	return ""
+}
+
+// TestWhatALostChunkWroteIsWrittenAgain, also after a failure in it. What a failure that counts has written is named as lost.
+func TestWhatALostChunkWroteIsWrittenAgain(t *testing.T) {
+	t.Parallel()
+	pythonFor(t, "pytest")
+	for name, withSuite := range map[string]bool{"with the node of its suite": true, "alone": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m, gate := start(t, lab.Config{Nodes: 3, Slots: 1}), filepath.Join(t.TempDir(), "gate")
+			dir := projectOf(t, map[string]string{".labmesh-quarantine": "*[excused]\n", "test_a.py": `import os, time, pytest
+@pytest.mark.parametrize('name', ['good', 'excused', 'bad', 'last'])
+def test_it(name):
+    open(name + '.out', 'w').close()
+    while name == 'last' and not os.path.exists(os.environ['GATE']): time.sleep(.05)
+    assert name in ('good', 'last')
+`})
+			host, lost, left := m.Nodes[1], m.Nodes[2], m.Nodes[0]
+			if withSuite {
+				lost = host
+			}
+			only := func(n *lab.Node) {
+				typedIn(t, left, dir, 0, "drain", string(m.Nodes[0].Worker()), string(m.Nodes[1].Worker()), string(m.Nodes[2].Worker()))
+				typedIn(t, left, dir, 0, "undrain", string(n.Worker()))
+			}
+			has := func(rows string) {
+				until(t, time.Minute, rows, func() bool {
+					return len(must.Get(left.Client().Query(t.Context(), api.QueryRequest{SQL: rows}))(t).Rows) > 0
+				})
+			}
+			only(host)
+			busy, _ := typedIn(t, left, dir, 0, "run", "--detach", "sleep", "600")
+			id, _ := typedIn(t, left, dir, 0, "test", "--detach", "--together", "file", "--artifact", "*.out", "--env", "GATE="+gate, ".")
+			has("FROM distributed_tasks WHERE type = 'suite' AND status = 'running'")
+			only(lost)
+			typedIn(t, left, dir, 0, "cancel", busy)
+			has("FROM test_results WHERE parameters = 'bad'")
+			must.Do(t, lost.Kill())
+			only(left)
+			must.Do(t, os.WriteFile(gate, nil, 0o600))
+			_, said := typedIn(t, left, dir, 1, "test", "--follow", id, "--artifact", "*.out")
+			if !strings.Contains(said, ": excused.out, good.out, last.out\n") || !strings.Contains(said, "not all that tests wrote is here") {
+				t.Error(said)
+			}
+		})
+	}
 }

@@ -115,7 +115,7 @@ type End struct {
 	Absent  []string // cases, by their ids, that it left because there are none of these names where it ran
 	// MoreAbsent says that it had no room to name all of these: then all that it left count as such.
 	MoreAbsent bool
-	// Void says that the cases which have not failed in it are to run again.
+	// Void says that the cases which have not failed in it, and those in quarantine, are to run again.
 	Void bool
 }
 

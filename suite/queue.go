@@ -360,7 +360,7 @@ func (q *Queue) Ended(id ChunkID, src Source, end End, now time.Time) {
 	for _, it := range c.items {
 		_, left := c.left[it]
 		switch {
-		case !left && end.Void && it.Last().Source == src && !it.Verdict.Bad():
+		case !left && end.Void && it.Last().Source == src && it.at == settled && !it.Bad():
 			q.verdicts.set(it)
 			q.backlog.wait(it)
 		case !left:

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/client"
 	"github.com/labmesh/labmesh/suite/cover"
 	suiterun "github.com/labmesh/labmesh/suite/run"
@@ -82,6 +83,18 @@ func pythonCoverage(ctx context.Context, a *app, c *client.Client, p testPlan, r
 		err = exitError{exitFailed, cover.TooLow(total, missed)}
 	}
 	return text, err
+}
+
+// endedItsProgram is a test that crashed or ran out of time, if only once; "" where none did. Such a program writes no coverage.
+func endedItsProgram(rep *suiterun.Report) string {
+	for i := range rep.Results {
+		for _, run := range rep.Results[i].Runs {
+			if run.Verdict == labmesh.TestCrashed || run.Verdict == labmesh.TestTimeout {
+				return rep.Results[i].Case.ID
+			}
+		}
+	}
+	return ""
 }
 
 // mergeCoverage has coverage.py merge data of a suite that ran in copies of root, and write here what was asked for. It returns what that

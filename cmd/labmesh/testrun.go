@@ -119,6 +119,9 @@ func (r *testRun) conclude(ctx context.Context, rep *suiterun.Report, err error)
 		a.note("labmesh: coverage, as the workers count it: %s", printable(rep.LowCoverage))
 		lacking = exitError{exitFailed, rep.LowCoverage}
 	}
+	if id := endedItsProgram(rep); id != "" && (covered != nil || coverage != "" || lacking != nil) {
+		a.note("labmesh: the coverage may lack the tests that ran before %s: their program ended at that one", printable(id))
+	}
 	if f.junit != "" { // also of no tests: an older report must not stand
 		if werr := writeSuiteJUnit(a, f.junit, rep, p); werr != nil {
 			return werr

@@ -58,7 +58,7 @@ func (r *runner) started(t *task, info api.Task) {
 func (r *runner) recorded(t *task, tests *api.EventTests) {
 	t.heard = time.Now()
 	r.fleet.able[tests.Worker], t.spare = true, false
-	t.failed = t.failed || slices.ContainsFunc(tests.Cases, func(c labmesh.TestCase) bool { return c.Verdict.Bad() })
+	t.failed = t.failed || slices.ContainsFunc(tests.Cases, func(c labmesh.TestCase) bool { return c.Verdict.Bad() && !c.Quarantined })
 	src := suite.Source{Task: t.id, Attempt: tests.Attempt, Worker: tests.Worker}
 	if !r.queue.Recorded(t.chunk.ID, src, tests.From, tests.Cases, time.Now()) || tests.Omitted > 0 {
 		t.behind = true // the ledger has them all
@@ -79,7 +79,7 @@ func (r *runner) ended(t *task, info api.Task, message string, cause labmesh.Cau
 		end.Absent, end.MoreAbsent = r.link.absent(t.id)
 	}
 	src := suite.Source{Task: t.id, Attempt: info.Attempts, Worker: labmesh.WorkerID(info.Worker)}
-	end.Void = r.cfg.Outputs && (cause == labmesh.CauseWorkerLost || cause.Recalled()) && !t.failed && t.chunk.Try == 1
+	end.Void = r.cfg.Outputs && (cause == labmesh.CauseWorkerLost || cause.Recalled()) && t.chunk.Try == 1 && r.queue.Stopped() == ""
 	if r.fleet.unable(t.chunk.Worker, cause, message) {
 		end = suite.End{Cause: labmesh.CausePreempted} // that counts against no test
 		r.queue.SetWorkers(r.others.workers())
@@ -87,7 +87,7 @@ func (r *runner) ended(t *task, info api.Task, message string, cause labmesh.Cau
 	t.spare = t.spare && r.queue.Left(t.chunk.ID) == 0 // else it was stopped in its first test
 	r.queue.Ended(t.chunk.ID, src, end, time.Now())
 	delete(r.chunks, t.id)
-	if end.Started && !end.Void && !t.spare {
+	if replaced := end.Void && (!t.failed || r.cfg.Retries > 0); end.Started && !replaced && !t.spare {
 		s := r.shares[src.Worker]
 		s.Chunks++
 		r.shares[src.Worker] = s

@@ -45,10 +45,16 @@ func (r *runner) settle(ctx context.Context) error {
 	return nil
 }
 
-// notVoid leaves out the records of chunks that broke off before any failure; see [Tests.Outputs].
+// recordsOf asks what a suite has recorded, each time with its task, and why that broke off if it did.
+const recordsOf = `SELECT task_id, broke, place, attempt, worker_id, framework, file, name, parameters, verdict, seconds, try, message, log_ref, quarantined
+FROM test_results LEFT JOIN (SELECT task_id, coalesce(error, 'it has not ended') AS broke FROM distributed_tasks
+  WHERE type = 'test' AND status <> 'completed' AND cause IS DISTINCT FROM 'exit') USING (task_id)
+WHERE suite = %s%s ORDER BY min(time) OVER (PARTITION BY task_id, attempt), task_id, attempt, place`
+
+// notVoid keeps of chunks that broke off only the retries, and the failures that count with their subtests; see [Tests.Outputs].
 const notVoid = `
-QUALIFY bool_or(try > 1 OR verdict IN ('failed', 'error', 'crashed', 'timeout')) OVER (PARTITION BY task_id)
-  OR task_id IN (SELECT task_id FROM distributed_tasks WHERE type = 'test' AND status = 'completed')`
+QUALIFY broke IS NULL OR bool_or(try > 1 OR verdict IN ('failed', 'error', 'crashed', 'timeout') AND quarantined IS NOT TRUE)
+  OVER (PARTITION BY task_id, file, split_part(name, '/', 1), parameters)`
 
 // takeUp gives the queue what earlier attempts of the run have recorded.
 func (r *runner) takeUp() error {
@@ -61,20 +67,21 @@ func (r *runner) takeUp() error {
 	}
 	var reply api.QueryReply
 	err := r.link.again(func() (err error) {
-		reply, err = r.link.rows(r.link.work, fmt.Sprintf(
-			`SELECT task_id, place, attempt, worker_id, framework, file, name, parameters, verdict, seconds, try, message, log_ref, quarantined
-FROM test_results WHERE suite = %s%s ORDER BY min(time) OVER (PARTITION BY task_id, attempt), task_id, attempt, place`, quote(r.cfg.ID), only))
+		reply, err = r.link.rows(r.link.work, fmt.Sprintf(recordsOf, quote(r.cfg.ID), only))
 		return err
 	})
 	if err != nil {
 		return fmt.Errorf("read what the suite has recorded: %w", err)
 	}
 	var src suite.Source
+	var broke string
 	var cases []labmesh.TestCase
 	flush := func() {
 		if len(cases) > 0 {
 			r.queue.Resumed(src, cases, time.Now())
-			r.ran = append(r.ran, Ran{Source: src})
+			if retried := r.cfg.Outputs && cases[0].Try <= 1 && r.cfg.Retries > 0; broke == "" || !retried {
+				r.ran = append(r.ran, Ran{Source: src, Error: broke})
+			}
 			s := r.shares[src.Worker]
 			s.Chunks++
 			r.shares[src.Worker] = s
@@ -86,7 +93,7 @@ FROM test_results WHERE suite = %s%s ORDER BY min(time) OVER (PARTITION BY task_
 		if of != src {
 			flush()
 		}
-		src, cases = of, append(cases, part.Cases...)
+		src, broke, cases = of, asText(reply.Rows[i][1]), append(cases, part.Cases...)
 	}
 	flush()
 	if done := r.queue.Counts().Done(); done > 0 {

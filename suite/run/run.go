@@ -57,7 +57,7 @@ type task struct {
 	late     time.Time // when it was submitted, of an opening that came after the first and has had no cases
 	recalled bool
 	spare    bool // an opening that has run no test: what it writes is no part of the suite
-	failed   bool // a test of it has
+	failed   bool // a test of it has, outside of quarantine
 	behind   bool // records of it are only in the ledger
 	attempt  int
 }
