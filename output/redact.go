@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -26,6 +27,8 @@ const (
 type Redactor struct {
 	forms [256][]form       // by their first byte; the longest first
 	pairs [1 << 16 / 8]byte // the bits of the first two bytes of all forms: most output is passed by these
+
+	hide, reveal *strings.Replacer // in names
 }
 
 // form is one way in which a value may be printed.
@@ -37,13 +40,14 @@ type form struct {
 // nothing to hide.
 func NewRedactor(values map[string]string) *Redactor {
 	r, known := &Redactor{}, map[string]bool{}
+	var numbered []form
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		for _, text := range formsOf(values[name]) {
+		for i, text := range formsOf(values[name]) {
 			if !known[text] {
-				known[text] = true
+				known[text], numbered = true, append(numbered, form{text, marker(name, i)})
 				pair := int(text[0])<<8 | int(text[1])
 				r.pairs[pair>>3] |= 1 << (pair & 7)
-				r.forms[text[0]] = append(r.forms[text[0]], form{text, "[secret " + name + "]"})
+				r.forms[text[0]] = append(r.forms[text[0]], form{text, marker(name, 0)})
 			}
 		}
 	}
@@ -51,9 +55,25 @@ func NewRedactor(values map[string]string) *Redactor {
 		return nil
 	}
 	for _, forms := range r.forms {
-		slices.SortStableFunc(forms, func(a, b form) int { return cmp.Compare(len(b.text), len(a.text)) })
+		slices.SortStableFunc(forms, longerFirst)
 	}
+	var hide, reveal []string
+	slices.SortStableFunc(numbered, longerFirst)
+	for _, f := range numbered {
+		hide, reveal = append(hide, f.text, f.marker), append(reveal, f.marker, f.text)
+	}
+	r.hide, r.reveal = strings.NewReplacer(hide...), strings.NewReplacer(reveal...)
 	return r
+}
+
+func longerFirst(a, b form) int { return cmp.Compare(len(b.text), len(a.text)) }
+
+// marker stands for the n-th form of a value, counted from 0.
+func marker(name string, n int) string {
+	if n > 0 {
+		name += " " + strconv.Itoa(n+1)
+	}
+	return "[secret " + name + "]"
 }
 
 // formsOf are the ways in which a value may be printed.
@@ -100,6 +120,22 @@ func (r *Redactor) String(s string) string {
 	}
 	v := veil{r: r}
 	return string(v.pass([]byte(s), true))
+}
+
+// Name is String for what must stay unlike others, as the id of a test: an encoded value has a number, as in "[secret NAME 2]".
+func (r *Redactor) Name(s string) string {
+	if r == nil {
+		return s
+	}
+	return r.hide.Replace(s)
+}
+
+// Reveal undoes Name.
+func (r *Redactor) Reveal(s string) string {
+	if r == nil {
+		return s
+	}
+	return r.reveal.Replace(s)
 }
 
 // JSON is raw without the values in its texts.

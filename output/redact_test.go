@@ -218,3 +218,12 @@ func BenchmarkRedact(b *testing.B) {
 		})
 	}
 }
+
+func TestAHiddenNameIsRevealedAsItWas(t *testing.T) {
+	t.Parallel()
+	r := NewRedactor(map[string]string{"A": "p@ss word", "B": "secret"})
+	const name = "test_secret[p@ss word-p%40ss+word]"
+	if got := r.Name(name); got != "test_[secret B][[secret A]-[secret A 2]]" || r.Reveal(got) != name {
+		t.Errorf("%s, and back %s", got, r.Reveal(got))
+	}
+}

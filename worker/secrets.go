@@ -46,7 +46,7 @@ func entrust(a *Attempt, secret func(name string) (value string, ok bool)) (o la
 func hideInCases(r *output.Redactor, cases []labmesh.TestCase) []labmesh.TestCase {
 	out := make([]labmesh.TestCase, len(cases))
 	for i, c := range cases {
-		c.File, c.Name, c.Params, c.Message = r.String(c.File), r.String(c.Name), r.String(c.Params), r.String(c.Message)
+		c.File, c.Name, c.Params, c.Message = r.Name(c.File), r.Name(c.Name), r.Name(c.Params), r.String(c.Message)
 		out[i] = c
 	}
 	return out

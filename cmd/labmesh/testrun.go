@@ -23,7 +23,7 @@ type testRun struct {
 	c      *client.Client
 	f      *testFlags
 	p      testPlan
-	listed *suite.Quarantine // nil where only a part of the suite is run
+	listed *suite.Quarantine // nil where only a part of the suite is run, or its ids may be hidden
 
 	stays func(variable string) bool // whether it is set here and was not sent; nil for a suite that is only followed
 }
@@ -31,7 +31,7 @@ type testRun struct {
 // run takes the files to the mesh, runs the suite and reports.
 func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	a, c, f, p := r.a, r.c, r.f, &r.p
-	if cfg.Shards == (suite.Shards{}) {
+	if cfg.Shards == (suite.Shards{}) && len(cfg.Task.Secrets) == 0 {
 		r.listed = cfg.Quarantine
 	}
 	var project detect.Project

@@ -71,7 +71,7 @@ type chunk struct {
 
 // Run runs a chunk. An error says why it could not be run at all.
 func Run(ctx context.Context, m Machine, a worker.Attempt, conf Config) (labmesh.Outcome, error) {
-	c, err := newChunk(m, a, conf)
+	c, err := newChunk(m, a, revealed(output.NewRedactor(a.Secrets), conf))
 	if err != nil {
 		return labmesh.Outcome{}, err
 	}
@@ -169,7 +169,7 @@ func (c *chunk) record(v verdict) {
 	}
 	t := labmesh.TestCase{Suite: c.conf.Suite, Framework: c.label, File: clipName(v.file), Name: clipName(v.name), Params: clipName(v.params),
 		Verdict: v.verdict, Seconds: max(v.seconds, 0), Try: max(c.conf.Try, 1), Message: c.message(v.message), Log: v.log}
-	t.Quarantined = v.pardoned || v.id != "" && (c.quarantine[v.id] || c.conf.Share != nil && likeAny(c.conf.Quarantine, v.id)) || v.file != "" && c.quarantine[v.file] || c.quarantine[v.file+"::"+v.name]
+	t.Quarantined = v.pardoned || v.id != "" && (c.quarantine[v.id] || (c.conf.Share != nil || len(c.a.Secrets) > 0) && likeAny(c.conf.Quarantine, v.id)) || v.file != "" && c.quarantine[v.file] || c.quarantine[v.file+"::"+v.name]
 	if top, _, sub := strings.Cut(v.name, "/"); sub && c.conf.Framework == Go && c.quarantine[v.file+"::"+top] {
 		t.Quarantined = true
 	}

@@ -14,6 +14,7 @@ import (
 	"slices"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/output"
 	"github.com/labmesh/labmesh/process"
 	"github.com/labmesh/labmesh/worker"
 )
@@ -99,7 +100,7 @@ func (s *session) list() worker.Collected {
 			return nil, err
 		}
 		var b bytes.Buffer
-		err = encodeCollected(&b, append(f.cases(ids), others...), f.has())
+		err = encodeCollected(&b, s.c.a.Secrets, append(f.cases(ids), others...), f.has())
 		return b.Bytes(), err
 	}
 }
@@ -152,18 +153,19 @@ func (c *chunk) keepCollected(list []collected, h has) (labmesh.Outcome, error) 
 	}
 	if err := c.keep(collectedName, func(w io.Writer) error {
 		buffered := bufio.NewWriter(w)
-		return errors.Join(encodeCollected(buffered, list, h), buffered.Flush())
+		return errors.Join(encodeCollected(buffered, c.a.Secrets, list, h), buffered.Flush())
 	}); err != nil {
 		return labmesh.Outcome{}, fmt.Errorf("keep the list of tests: %w", err)
 	}
 	return labmesh.Outcome{OK: true, Result: encode(r)}, nil
 }
 
-func encodeCollected(w io.Writer, list []collected, h has) error {
-	enc := json.NewEncoder(w)
+func encodeCollected(w io.Writer, secrets map[string]string, list []collected, h has) error {
+	enc, hide := json.NewEncoder(w), output.NewRedactor(secrets)
 	enc.SetEscapeHTML(false)
 	for _, line := range list {
 		line.has, h = h, has{}
+		line = withoutSecrets(hide, line)
 		if err := enc.Encode(&line); err != nil {
 			return err
 		}

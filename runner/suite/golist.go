@@ -112,7 +112,7 @@ func (c *goChunk) collectGo(ctx context.Context) (labmesh.Outcome, error) {
 		known := slices.Clone(list)
 		c.a.Collects(func() ([]byte, error) {
 			var b bytes.Buffer
-			err := encodeCollected(&b, known, here)
+			err := encodeCollected(&b, c.a.Secrets, known, here)
 			return b.Bytes(), err
 		})
 	}

@@ -85,7 +85,7 @@ func (c *pyChunk) run(ctx context.Context) (o labmesh.Outcome, err error) {
 		return labmesh.Outcome{}, fmt.Errorf("read what was given back: %w", err)
 	}
 	if c.a.Divides != nil {
-		c.a.Divides(c.work)
+		c.a.Divides(hiddenWork{c.work, output.NewRedactor(c.a.Secrets)})
 		defer c.a.Divides(nil)
 	}
 	var s *session

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/api"
@@ -40,6 +41,9 @@ func TaskName(name string) string {
 	return name
 }
 
+// patternsBytesMax is the room for a quarantine beside the cases of a chunk.
+const patternsBytesMax = 32 << 10
+
 // chunkSpec is the task that runs a chunk. Listed are the cases as each worker has collected them.
 func (c *Config) chunkSpec(id labmesh.TaskID, chunk *suite.Chunk, listed func(labmesh.WorkerID) []string) labmesh.Spec {
 	conf := chunkConfig{
@@ -70,6 +74,11 @@ func (c *Config) chunkSpec(id labmesh.TaskID, chunk *suite.Chunk, listed func(la
 		}
 		if one.Quarantined {
 			conf.Quarantine = append(conf.Quarantine, one.ID)
+		}
+	}
+	if len(c.Task.Secrets) > 0 { // they may hide a part of an id, which only the worker has
+		if patterns, _ := c.Quarantine.ForChunk(time.Now()); len(encode(patterns)) <= patternsBytesMax {
+			conf.Quarantine = append(conf.Quarantine, patterns...)
 		}
 	}
 	if chunk.Large {
