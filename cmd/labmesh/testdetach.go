@@ -192,6 +192,9 @@ func (r *testRun) follow(ctx context.Context, id labmesh.TaskID, owns bool) erro
 func suiteReportOf(ctx context.Context, c *client.Client, t api.TaskDetail) (*suiterun.Report, error) {
 	body, err := c.Artifact(ctx, t.ID, api.SuiteReportPath)
 	if err != nil {
+		if t.Status == labmesh.Completed {
+			return nil, exitError{exitNotWhole, fmt.Sprintf("the suite %s has passed, but its report is gone: %v", t.ID, err)}
+		}
 		if t.Error != "" {
 			err = errors.New(string(t.Error))
 		}

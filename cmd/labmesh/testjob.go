@@ -62,7 +62,7 @@ func (r *testRun) submit(ctx context.Context, spec labmesh.Spec) (reply api.Subm
 	return reply, err
 }
 
-// resume finds the suite of an earlier try of this job, unless it failed or was cancelled; else it submits spec.
+// resume finds the suite of an earlier try of this job, unless it failed, was cancelled or has lost its report; else it submits spec.
 //
 // The tries have numbered idempotency keys, so two jobs that come at once get one suite. The keys depend on the files and the
 // settings, so that no job of a matrix reports the results of another.
@@ -85,6 +85,9 @@ func (r *testRun) resume(ctx context.Context, spec labmesh.Spec, job suiterun.Jo
 		case err != nil:
 			return reply, err
 		case t.Status == labmesh.Completed:
+			if files, err := r.c.Artifacts(ctx, t.ID); err != nil || files.Tree == "" {
+				continue // the job needs its report
+			}
 			r.a.note("labmesh: these tests have passed in this run, as %s: they do not run again", reply.ID)
 			return reply, nil
 		case !t.Status.Final() && (t.Status != labmesh.Cancelling || t.Recall != nil): // one that is recalled goes on elsewhere

@@ -3,6 +3,10 @@ package main
 import (
 	"testing"
 
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/api"
+	"github.com/labmesh/labmesh/client"
+	"github.com/labmesh/labmesh/internal/must"
 	"github.com/labmesh/labmesh/suite"
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
@@ -29,6 +33,19 @@ func TestFilesThatSkipThemselvesAreNoTests(t *testing.T) {
 		}
 		if got != c.want {
 			t.Errorf("%+v: exit code %d, want %d", c, got, c.want)
+		}
+	}
+}
+
+func TestASuiteWithoutItsReportKeepsItsVerdict(t *testing.T) {
+	t.Parallel()
+	n := newFakeNode(t)
+	id := n.leaves(nil)[0].Task
+	c := must.Get(client.New(client.Config{URL: n.URL, Key: fakeKey}))(t)
+	defer c.Close()
+	for status, want := range map[labmesh.Phase]int{labmesh.Completed: exitNotWhole, labmesh.Failed: exitFailed} {
+		if _, err := suiteReportOf(t.Context(), c, api.TaskDetail{Task: api.Task{ID: id, Status: status}}); exitCode(err) != want {
+			t.Errorf("%s: exit code %d, %v", status, exitCode(err), err)
 		}
 	}
 }
