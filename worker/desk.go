@@ -60,6 +60,9 @@ type Attempt struct {
 	// Collects is given a way to read the list of all tests of a suite, once an attempt that runs a share of them knows it. It is nil where nobody asks.
 	Collects func(read Collected)
 
+	// DiskFilled reports whether the disk is full, and not by its own files. It is nil where nobody knows.
+	DiskFilled func() bool
+
 	// Installed is what was installed for it; nil where it needs nothing but what the machine has.
 	Installed *Installed
 

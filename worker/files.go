@@ -132,11 +132,12 @@ func keep(run context.Context, files Files, a Attempt, o labmesh.Outcome) labmes
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(run), most)
 	defer cancel()
+	ofSuite := run.Err() == nil && (a.Task.Spec.Kind == labmesh.Suite || a.Task.OfSuite() && o.OK && there(a.Keep())) // its report, list of tests or coverage
 	out, err := keepFiles(ctx, files, a, whole)
 	switch {
 	case err == nil:
 		o.Outputs = out
-	case o.OK && len(asked) > 0:
+	case o.OK && len(asked) > 0, ofSuite && DiskFull(err):
 		o.OK, o.Cause, o.Error = false, filesCause(err), fmt.Sprintf("its artifacts could not be kept: %v", err)
 	default: // its verdict stands
 		a.Output.Write(output.Stderr, fmt.Appendf(nil, "\n[labmesh: the files that this attempt left could not be kept: %v]\n", err))

@@ -139,6 +139,9 @@ func (r *run) perform() (o labmesh.Outcome) {
 			o = labmesh.Outcome{Cause: labmesh.CauseSpawn, Error: fmt.Sprintf("the %s runner panicked: %v", t.Spec.Kind, p)}
 		}
 	}()
+	a.DiskFilled = func() bool {
+		return w.Disks.blame(ctx, a, labmesh.Outcome{Cause: labmesh.CauseExit}).Cause == labmesh.CauseDisk
+	}
 	rest := func(ctx context.Context) labmesh.Outcome { return runner.Run(ctx, a) }
 	var failed bool
 	if r.early != nil {

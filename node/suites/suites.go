@@ -95,6 +95,7 @@ func (r *Runner) Run(ctx context.Context, a worker.Attempt) labmesh.Outcome {
 	if err == nil && rep.OK() && cfg.Framework == run.Pytest {
 		var unread error
 		if rep.LowCoverage, unread = lowCoverage(ctx, mesh, rep.Ran); unread != nil && cfg.Outputs {
+			err = context.Cause(ctx) // one that is stopped now has not passed
 			said.note("labmesh: the mesh does not know whether the tests have covered enough: %v", unread)
 		}
 	}
@@ -106,7 +107,9 @@ func (r *Runner) Run(ctx context.Context, a worker.Attempt) labmesh.Outcome {
 		before := max(a.Task.Assigned.Sub(a.Task.History[at].Started), 0) // both are by the clock of the mesh
 		rep.Began, rep.Took = rep.Began.Add(-before), rep.Took+before
 	}
-	if kept := keep(a.Keep(), rep); kept != nil {
+	if kept := keep(a.Keep(), rep); worker.DiskFull(kept) && ctx.Err() == nil {
+		return labmesh.Outcome{Cause: labmesh.CauseDisk, Error: "keep the report: " + kept.Error()} // the next attempt makes it from the ledger
+	} else if kept != nil {
 		said.note("labmesh: the report could not be kept: %v", kept)
 	}
 	return o

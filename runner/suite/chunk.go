@@ -71,6 +71,10 @@ type chunk struct {
 
 // Run runs a chunk. An error says why it could not be run at all.
 func Run(ctx context.Context, m Machine, a worker.Attempt, conf Config) (labmesh.Outcome, error) {
+	return whileThereIsRoom(ctx, a, func(ctx context.Context, a worker.Attempt) (labmesh.Outcome, error) { return runChunk(ctx, m, a, conf) })
+}
+
+func runChunk(ctx context.Context, m Machine, a worker.Attempt, conf Config) (labmesh.Outcome, error) {
 	c, err := newChunk(m, a, revealed(output.NewRedactor(a.Secrets), conf))
 	if err != nil {
 		return labmesh.Outcome{}, err

@@ -333,6 +333,9 @@ func (s *session) diskFull() error {
 	if err := s.c.appendLine(s.plan.Events, []byte("{}")); worker.DiskFull(err) {
 		return fmt.Errorf("record what the tests did: %w", err)
 	}
+	if filled := s.c.a.DiskFilled; filled != nil && noSpace.MatchString(s.c.lastWords()) && filled() { // a few bytes may still fit
+		return errFilled
+	}
 	return nil
 }
 

@@ -79,7 +79,12 @@ func (r *runner) ended(t *task, info api.Task, message string, cause labmesh.Cau
 		end.Absent, end.MoreAbsent = r.link.absent(t.id)
 	}
 	src := suite.Source{Task: t.id, Attempt: info.Attempts, Worker: labmesh.WorkerID(info.Worker)}
-	end.Void = r.cfg.Outputs && (cause == labmesh.CauseWorkerLost || cause.Recalled()) && t.chunk.Try == 1 && r.queue.Stopped() == ""
+	if cause == labmesh.CauseDisk {
+		r.fleet.rest(t.chunk.Worker, message)
+		r.queue.SetWorkers(r.others.workers())
+	}
+	filesLost := cause == labmesh.CauseWorkerLost || cause.Recalled() || cause == labmesh.CauseDisk && len(r.fleet.full) <= fullDisksMax
+	end.Void = r.cfg.Outputs && filesLost && t.chunk.Try == 1 && r.queue.Stopped() == ""
 	if r.fleet.unable(t.chunk.Worker, cause, message) {
 		end = suite.End{Cause: labmesh.CausePreempted} // that counts against no test
 		r.queue.SetWorkers(r.others.workers())

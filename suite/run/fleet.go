@@ -24,6 +24,7 @@ type fleet struct {
 	busy   map[labmesh.WorkerID]int  // 1 where other tasks have all slots
 	frees  map[labmesh.WorkerID]bool // a slot is free, or may be soon: its task has only just begun
 	able   map[labmesh.WorkerID]bool // true of those that have collected or run tests, false of those that could not begin
+	full   []fullDisk                // each time that a task ended for that
 	why    string                    // why there is none
 	fitted time.Time                 // when there last was one
 	asked  time.Time
@@ -118,6 +119,8 @@ func (f *fleet) take(c census) {
 		switch slots := f.places(&w, &req); {
 		case !takes(w):
 			reasons = append(reasons, fmt.Sprintf("%s is %s", w.Hostname, w.Status))
+		case rests(f.full, w.ID):
+			reasons = append(reasons, w.Hostname+": its disk is full")
 		case fit.ok && slots == 0:
 			reasons = append(reasons, w.Hostname+": it has too little of a resource")
 		case fit.ok:

@@ -16,14 +16,14 @@ type endError struct{ task api.TaskDetail }
 
 func (e *endError) Error() string { return string(e.task.Error) }
 
-// brokeOff reports whether a collection is worth one more try: it made way, or lost its worker. The mesh starts one that is bound only once.
+// brokeOff reports whether a collection is worth one more try: it made way, lost its worker, or had no room. The mesh starts one that is bound only once.
 func brokeOff(err error, try int) bool {
 	end, ok := errors.AsType[*endError](err)
 	if !ok || end.task.Attempts > 1 {
 		return false
 	}
 	cause := labmesh.Cause(end.task.Cause)
-	return cause.Recalled() || cause == labmesh.CauseWorkerLost && try < collectTries
+	return cause.Recalled() || (cause == labmesh.CauseWorkerLost || cause == labmesh.CauseDisk) && try < collectTries
 }
 
 // failed is unable for the task of an error.

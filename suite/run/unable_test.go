@@ -176,3 +176,18 @@ func TestALightWorkerIsNotCountedOn(t *testing.T) {
 		}
 	})
 }
+
+func TestAFullDiskCountsAgainstNoTest(t *testing.T) {
+	t.Parallel()
+	for _, workers := range [][]labmesh.WorkerID{{"w1"}, {"w1", "w2"}} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newFake(workers...)
+			defer m.wg.Wait()
+			m.machines = map[labmesh.WorkerID]fakeMachine{"w1": {unable: labmesh.CauseDisk, mended: time.Now().Add(time.Minute)}}
+			rep, err := run.Run(t.Context(), ofThree(m, run.Command))
+			if waited := rep.Took >= time.Minute; err != nil || !rep.OK() || rep.Counts.Passed != 3 || waited != (len(workers) == 1) {
+				t.Errorf("on %v: %+v after %s, %v", workers, rep.Counts, rep.Took, err)
+			}
+		})
+	}
+}
