@@ -416,6 +416,7 @@ func (q *Queue) Final() (results []Result, counts Counts) {
 	for i, it := range q.verdicts.items {
 		results[i] = q.skips.final(it)
 	}
+	results = q.verdicts.withEarlier(results)
 	placeShared(results)
 	for i := range results {
 		counts.add(&results[i], 1)

@@ -5,11 +5,20 @@ import (
 	"time"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/estimate"
 )
 
 // Resumed takes in what a chunk recorded in an earlier run of the same suite, before any chunk of this run.
-// Files that are run as one run again: no record says that all their tests have ended.
+// Files that are run as one run again: no record says that all their tests have ended. Their failures are kept for the end.
 func (q *Queue) Resumed(src Source, cases []labmesh.TestCase, now time.Time) {
+	if slices.ContainsFunc(q.verdicts.items, func(it *item) bool { return it.Case.Whole }) {
+		for _, tc := range cases {
+			if tc.Verdict.Bad() {
+				q.verdicts.earlier = append(q.verdicts.earlier, Run{tc, src})
+			}
+		}
+		return
+	}
 	q.guess(now)
 	var items []*item
 	seen, failed := map[*item]bool{}, false
@@ -19,11 +28,11 @@ func (q *Queue) Resumed(src Source, cases []labmesh.TestCase, now time.Time) {
 		if it != nil && !it.strange && it.Case.Skipped == "" && tc.Try <= 1 && it.Lacks() && !seen[it] {
 			q.skips.again(it) // it was given to another worker
 		}
-		if it != nil && !it.Case.Whole && (it.at == waiting || it.at == retrying) && !seen[it] {
+		if it != nil && (it.at == waiting || it.at == retrying) && !seen[it] {
 			items, seen[it] = append(items, it), true
 		}
 	}
-	if len(items) == 0 && !failed || slices.ContainsFunc(q.verdicts.items, func(it *item) bool { return it.Case.Whole }) {
+	if len(items) == 0 && !failed {
 		return
 	}
 	w := q.meet(src.Worker)
@@ -33,4 +42,33 @@ func (q *Queue) Resumed(src Source, cases []labmesh.TestCase, now time.Time) {
 	q.Recorded(c.ID, src, 0, cases, now)
 	q.Ended(c.ID, src, End{OK: true, Started: true}, now)
 	*w = before // it shows nothing of how fast the worker is
+}
+
+// withEarlier puts among results the failures that were kept so. They stand, unless retries were asked for: then the new run was one.
+func (v *verdicts) withEarlier(results []Result) []Result {
+	if len(v.earlier) == 0 {
+		return results
+	}
+	at := make(map[estimate.Work]int, len(results))
+	for i := range results {
+		at[results[i].Case.work()] = i
+	}
+	for _, run := range v.earlier {
+		c := v.caseOf(&run.TestCase)
+		i, known := at[c.work()]
+		if !known { // a crash is in a report only when it happens
+			if v.opts.Retries == 0 {
+				at[c.work()], results = len(results), append(results, Result{Case: c, Verdict: run.Verdict, Runs: []Run{run}})
+			}
+			continue
+		}
+		switch r := &results[i]; {
+		case r.Verdict.Bad():
+		case r.Verdict == labmesh.TestPassed && v.opts.Retries > 0:
+			r.Flaky, r.Runs = true, slices.Concat([]Run{run}, r.Runs)
+		default:
+			r.Verdict, r.Runs = run.Verdict, slices.Concat(r.Runs, []Run{run})
+		}
+	}
+	return results
 }

@@ -81,3 +81,18 @@ func TestFilesThatAreRunAsOneRunAgain(t *testing.T) {
 		t.Errorf("%+v", n)
 	}
 }
+
+func TestAFailureOfACommandOutlivesTheNodeOfItsSuite(t *testing.T) {
+	t.Parallel()
+	for retries, want := range []suite.Counts{{Total: 2, Failed: 1, Crashed: 1, Bad: 2}, {Total: 1, Passed: 1, Flaky: 1}} {
+		q := suite.New([]suite.Case{{ID: "a", File: "a", Whole: true}}, suite.Options{Retries: retries})
+		q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
+		q.Resumed(suite.Source{Task: "t"}, []labmesh.TestCase{{File: "a", Name: "one", Verdict: labmesh.TestFailed}, {File: "a", Verdict: labmesh.TestCrashed}}, start)
+		c, src := hand(t, q, start), suite.Source{Task: "next", Attempt: 1, Worker: "w1"}
+		q.Recorded(c.ID, src, 0, []labmesh.TestCase{{File: "a", Name: "one", Verdict: labmesh.TestPassed}}, start)
+		q.Ended(c.ID, src, suite.End{OK: true, Started: true}, start)
+		if _, got := q.Final(); got != want || !q.Done() {
+			t.Errorf("with %d retries: %+v", retries, got)
+		}
+	}
+}

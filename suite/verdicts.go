@@ -89,6 +89,7 @@ type verdicts struct {
 	failures int             // runs that failed, and those after them
 	lost     int             // cases that failed for good
 	down     map[string]bool // what could not be taken down after several tests
+	earlier  []Run           // failures of a command from before the suite was taken up
 	stopped  string          // why no more is to run
 }
 
@@ -148,12 +149,18 @@ func (v *verdicts) of(c *chunk, src Source, tc *labmesh.TestCase) *item {
 	return v.strange(tc)
 }
 
-// strange makes a case of a record of one that nobody had collected.
-func (v *verdicts) strange(tc *labmesh.TestCase) *item {
+// caseOf is the case as a record tells of it.
+func (v *verdicts) caseOf(tc *labmesh.TestCase) Case {
 	c := Case{File: tc.File, Name: tc.Name, Params: tc.Params, ID: caseID(tc), Quarantined: tc.Quarantined}
 	if v.opts.Quarantined != nil {
 		c.Quarantined = c.Quarantined || v.opts.Quarantined(c.ID)
 	}
+	return c
+}
+
+// strange makes a case of a record of one that nobody had collected.
+func (v *verdicts) strange(tc *labmesh.TestCase) *item {
+	c := v.caseOf(tc)
 	w := c.work()
 	if it := v.byWork[w]; it != nil { // a whole file with a case of its own name
 		w.Name += " "

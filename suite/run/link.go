@@ -263,20 +263,20 @@ func (l *link) rows(ctx context.Context, sql string) (api.QueryReply, error) {
 
 // ledger reads all that a chunk recorded, once the ledger has it.
 func (l *link) ledger(detail api.TaskDetail) (tests []api.EventTests, err error) {
-	ctx, cancel := context.WithTimeout(l.work, ledgerWait)
-	defer cancel()
-	q := fmt.Sprintf(`SELECT place, attempt, worker_id, framework, file, name, parameters, verdict, seconds, try, message, log_ref, quarantined
-FROM test_results WHERE task_id = %s ORDER BY attempt, place`, quote(string(detail.ID)))
-	for {
-		reply, err := l.rows(ctx, q)
-		if err != nil {
-			return nil, err
+	reply, err := l.rowsAt(detail.Index, fmt.Sprintf(`SELECT place, attempt, worker_id, framework, file, name, parameters, verdict, seconds, try, message, log_ref, quarantined
+FROM test_results WHERE task_id = %s ORDER BY attempt, place`, quote(string(detail.ID))))
+	return decodeTests(detail.ID, reply), err
+}
+
+// rowsAt is rows of a ledger that has come to an index of the log.
+func (l *link) rowsAt(index uint64, sql string) (api.QueryReply, error) {
+	for end := time.Now().Add(ledgerWait); ; {
+		reply, err := l.rows(l.work, sql)
+		if err != nil || reply.Index >= index {
+			return reply, err
 		}
-		if reply.Index >= detail.Index {
-			return decodeTests(detail.ID, reply), nil
-		}
-		if !sleep(ctx, tickEvery) {
-			return nil, fmt.Errorf("the ledger is behind the log for more than %s", ledgerWait)
+		if time.Now().After(end) || !sleep(l.work, tickEvery) {
+			return api.QueryReply{}, labmesh.Refuse(labmesh.Unavailable, "the ledger is behind the log for more than %s", ledgerWait)
 		}
 	}
 }

@@ -66,8 +66,12 @@ func (r *runner) takeUp() error {
 		only = notVoid
 	}
 	var reply api.QueryReply
-	err := r.link.again(func() (err error) {
-		reply, err = r.link.rows(r.link.work, fmt.Sprintf(recordsOf, quote(r.cfg.ID), only))
+	err := r.link.again(func() error {
+		own, err := r.cfg.Mesh.Task(r.link.work, labmesh.TaskID(api.SuiteTaskPrefix+r.cfg.ID)) // a ledger that is behind this attempt may lack a failure
+		if err != nil && labmesh.ReasonOf(err) != labmesh.NotFound {
+			return err
+		}
+		reply, err = r.link.rowsAt(own.Index, fmt.Sprintf(recordsOf, quote(r.cfg.ID), only))
 		return err
 	})
 	if err != nil {
