@@ -165,3 +165,29 @@ func TestTheEndOfAProgramIsHeard(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailureUnderATestMainOutlivesACancel(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	b := newBed(t)
+	text := strings.Replace(goCleansUp, "defer stop()", "defer stop(); time.Sleep(time.Second)", 1) // Go passes on the failure before
+	a := b.attempt(t, map[string]string{"go.mod": "module example.com/a\n\ngo 1.21\n", "a_test.go": text}, suite.Config{Framework: suite.Go, Cases: ids(".::TestFails .::TestWaits")})
+	b.ctx = untilReady(t, a)
+	if got := strings.TrimSpace(b.run(t, a).verdicts()); got != ".::TestFails failed" {
+		t.Errorf("%q", got)
+	}
+}
+
+func TestACommandThatIsStoppedHasNotFailed(t *testing.T) {
+	t.Parallel()
+	const script = `trap 'echo "$report" >"$1"; exit 1' TERM
+report='<testsuite><testcase name="a"/><testcase name="b"><error>interrupted</error></testcase></testsuite>'
+sleep 60 & touch ready; wait
+`
+	b := newBed(t)
+	a := b.attempt(t, map[string]string{"a.sh": script}, suite.Config{Framework: suite.Command, Command: ids("sh {file} {junit}"), Files: ids("a.sh")})
+	b.ctx = untilReady(t, a)
+	if ran := b.run(t, a); strings.TrimSpace(ran.verdicts()) != "a.sh::a passed" || ran.outcome.Cause != labmesh.CauseCancelled {
+		t.Errorf("%s%+v", ran.verdicts(), ran.outcome)
+	}
+}

@@ -85,7 +85,7 @@ func (v *verdicts) yields(c *chunk, src Source) (of map[string]*yield, unnamed *
 		of[it.Case.File] = &yield{}
 	}
 	for _, it := range v.items {
-		if last := it.Last(); last.Task == src.Task && last.Attempt == src.Attempt && last.Task != "" {
+		if slices.ContainsFunc(it.Runs, func(r Run) bool { return r.Task == src.Task && r.Attempt == src.Attempt && r.Task != "" }) { // an earlier failure may stand
 			y := cmp.Or(of[it.Case.File], of[path.Clean(it.Case.File)], unnamed) // Deno writes ./a
 			if y.add(&it.Result, 1); it.Verdict.Bad() {
 				y.failed = append(y.failed, it)

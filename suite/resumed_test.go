@@ -96,3 +96,19 @@ func TestAFailureOfACommandOutlivesTheNodeOfItsSuite(t *testing.T) {
 		}
 	}
 }
+
+func TestAFileThatRunsAgainAfterALossIsNoTestOfItsOwn(t *testing.T) {
+	t.Parallel()
+	q := suite.New([]suite.Case{{ID: "a", File: "a", Whole: true}}, suite.Options{})
+	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
+	run := func(v labmesh.TestVerdict, end suite.End) {
+		c, src := hand(t, q, start), suite.Source{Task: labmesh.TaskID(v), Attempt: 1, Worker: "w1"}
+		q.Recorded(c.ID, src, 0, []labmesh.TestCase{{File: "a", Name: "one", Verdict: v}}, start)
+		q.Ended(c.ID, src, end, start)
+	}
+	run(labmesh.TestFailed, suite.End{Started: true, Cause: labmesh.CauseWorkerLost})
+	run(labmesh.TestPassed, suite.End{Started: true, OK: true})
+	if got := q.Counts(); got != (suite.Counts{Total: 1, Failed: 1, Bad: 1}) {
+		t.Errorf("%+v", got)
+	}
+}

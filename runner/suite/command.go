@@ -34,6 +34,7 @@ type commandRun struct {
 	name    string             // of the program
 	from    [2]int64           // where its output begins in the log, of stdout and stderr
 	late    string             // why it was ended, "" where it was not
+	cut     bool               // it was stopped from here: a failure in its report may be of that
 	bad     int                // verdicts before it
 	names   map[[2]string]int  // how many cases had one, by file and name
 	seconds map[string]float64 // that its cases took, by file
@@ -184,6 +185,7 @@ func (c *commandRun) said() int64 {
 
 // stopped is the outcome of a command that was not let run to its end.
 func (c *commandRun) stopped(ctx context.Context) labmesh.Outcome {
+	c.cut = true
 	_, _ = c.readReport() // there may be some already
 	return c.unfinished(ctx)
 }
@@ -219,7 +221,9 @@ func (c *commandRun) readReport() (seen map[string]bool, err error) {
 		v.log = log
 		seen[v.file] = true
 		c.seconds[v.file] += min(max(v.seconds, 0), silentMax.Seconds())
-		c.record(v)
+		if !c.cut || !v.verdict.Bad() {
+			c.record(v)
+		}
 	})
 }
 

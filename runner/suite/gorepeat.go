@@ -5,9 +5,11 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/labmesh/labmesh"
@@ -58,6 +60,14 @@ func (r *goRepeats) hold(top string, subs []verdict, v verdict) {
 		}
 		old.seconds = seconds
 	}
+}
+
+// keepFailures forgets all that waits but the tests that have failed.
+func (r *goRepeats) keepFailures() {
+	r.after = nil
+	maps.DeleteFunc(r.held, func(_ string, h *goTimes) bool {
+		return !slices.ContainsFunc(h.all, func(v verdict) bool { return v.verdict.Bad() })
+	})
 }
 
 // pardon stands before a failure that go test passes over.

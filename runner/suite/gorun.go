@@ -233,11 +233,15 @@ func (r *goRun) look(now time.Time) (kill bool) {
 // are over is left to end first, since its TestMain is at that.
 func (r *goRun) cancel(l *launched, why error) { r.interrupt = func() { l.interrupt(why) } }
 
-// stopped gives the verdicts that waited for packages which have come to their end, where the chunk is not to go on.
+// stopped gives the verdicts that waited for packages which have come to their end, where the chunk is not to go on. Of one that was
+// interrupted it gives the failures: to run them again would be a retry that nobody has asked for.
 func (r *goRun) stopped(exit process.Exit) {
 	for _, s := range r.all {
 		if s.clean && s.over {
 			s.conclude(exit, nil)
+		} else if retries := s.repeats.again && s.repeats.main; r.interrupted && !retries {
+			s.repeats.keepFailures()
+			s.release()
 		}
 	}
 }
