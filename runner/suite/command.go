@@ -25,6 +25,9 @@ const (
 	heardEach = time.Second   // between two looks at whether it did
 )
 
+// commandLabel is the framework in the records of a command.
+const commandLabel = "junit"
+
 // commandRun is one run of the command of a chunk.
 type commandRun struct {
 	*chunk
@@ -42,7 +45,7 @@ type commandRun struct {
 
 // command runs a chunk of a suite of any program that writes JUnit XML.
 func (c *chunk) command(ctx context.Context) (labmesh.Outcome, error) {
-	c.label = "junit"
+	c.label = commandLabel
 	c.conf.Files = unique(c.conf.Files)
 	if !eachAlone(c.conf.Command) {
 		return c.commandOn(ctx, c.conf.Files, junitName)

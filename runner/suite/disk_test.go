@@ -37,3 +37,17 @@ func TestOnlyADiskThatOthersFilledExcusesAFailure(t *testing.T) {
 		}
 	}
 }
+
+func TestAFullDiskCutsOffWhatGoAndCommandsSay(t *testing.T) {
+	t.Parallel()
+	for c, want := range map[labmesh.TestCase]bool{
+		{Framework: "go", Name: "TestA", Verdict: labmesh.TestCrashed}:      true,
+		{Framework: "go", Name: "TestA", Verdict: labmesh.TestFailed}:       false,
+		{Framework: "junit", Verdict: labmesh.TestError}:                    true,
+		{Framework: "pytest", Name: "test_a", Verdict: labmesh.TestCrashed}: false,
+	} {
+		if lacksRoom(c) != want {
+			t.Errorf("%+v: want %t", c, want)
+		}
+	}
+}
