@@ -1,10 +1,8 @@
 """Puts together what the interpreters of a suite covered, and writes the reports that pytest was asked for.
 
 Given to an interpreter with -c, where pytest would have written them, and with the plan as JSON. Its last line is the total in percent,
-and then the total that is required if it is not reached, else 0. Stderr says why the reports are not whole.
+and then the total that is required if it is not reached, else 0. Stderr says why the reports are not whole. It runs on Python 3.6.
 """
-from __future__ import annotations
-
 import functools
 import json
 import os
@@ -18,7 +16,7 @@ import coverage
 from coverage.results import should_fail_under
 
 
-def locate(files: list[str], root: str) -> None:
+def locate(files: "list[str]", root: str) -> None:
     """Has data name files as coverage does here: those that ran in a copy of root are named as seen from there."""
     for file in files:
         data = sqlite3.connect(file)
@@ -27,7 +25,7 @@ def locate(files: list[str], root: str) -> None:
         data.close()
 
 
-def report(cov: coverage.Coverage, kind: str, more: str | None) -> float | None:
+def report(cov: coverage.Coverage, kind: str, more: "str | None") -> "float | None":
     """Writes a report as pytest-cov calls it: its kind, and where it goes or what it leaves out. Returns the total of one that is printed."""
     if kind.startswith("term"):
         return cov.report(show_missing=kind == "term-missing" or None, skip_covered=more == "skip-covered" or None, ignore_errors=True, file=sys.stdout)
@@ -43,7 +41,7 @@ def report(cov: coverage.Coverage, kind: str, more: str | None) -> float | None:
     return None
 
 
-def warn(earlier: set[str], message: Warning | str, *_: object) -> None:
+def warn(earlier: "set[str]", message: "Warning | str", *_: object) -> None:
     """Prints what coverage.py warns of. Pytest passes with that, but it would have had each file that ran, if not those of earlier runs."""
     absent = re.search("No source for code: '(.*)'", str(message))
     if absent and os.path.abspath(absent[1]) not in earlier:
