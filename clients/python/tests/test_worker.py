@@ -28,7 +28,7 @@ def alive(pid: int) -> bool:
     """Whether a process is there and is more than what waits to be reaped."""
     try:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] not in "ZX"
-    except FileNotFoundError:
+    except (FileNotFoundError, ProcessLookupError):  # the second: reaped between open and read
         return False
 
 
