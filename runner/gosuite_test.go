@@ -145,6 +145,9 @@ func TestL(t *testing.T)    { t.Error("never") }
 		"mute/m_test.go": head("mute", "\"os\"\n") + `func TestMain(m *testing.M) { os.Args = os.Args[:1]; m.Run() }
 func TestM(t *testing.T)    {}
 `,
+		"verbose/v_test.go": head("verbose", "\"flag\"\n") + `func TestMain(m *testing.M) { flag.Parse(); flag.Set("test.v", "true"); m.Run() }
+func TestV(t *testing.T)    { print("no newline") }
+`,
 		"loud/l_test.go": head("loud", "\"os\"\n") + `func TestMain(m *testing.M) { os.Args = os.Args[:1]; m.Run() }
 func TestL(t *testing.T)    { t.Error("the reason") }
 `,
@@ -161,6 +164,7 @@ func TestL(t *testing.T)    { t.Error("the reason") }
 		"TestMain runs none":                    {suite.Config{Paths: []string{"./leaves"}}, "./leaves::TestL skipped its TestMain leaves them out\n"},
 		"TestMain drops the flags":              {suite.Config{Paths: []string{"./mute"}}, "./mute::TestM passed\n"},
 		"and a test fails":                      {suite.Config{Paths: []string{"./loud"}}, "./loud::TestL error the reason\n"},
+		"TestMain sets -v":                      {suite.Config{Paths: []string{"./verbose"}}, "./verbose::TestV passed\n"},
 		"run three times":                       {suite.Config{Paths: []string{"./again::TestB"}, Args: []string{"-count=3"}}, "./again::TestB/sub passed\n./again::TestB failed the second time\n"},
 		"a flag of its own":                     {suite.Config{Paths: []string{"./again::TestOwn"}, Args: []string{"-own"}}, "./again::TestOwn passed\n"},
 		"a module below the root":               {suite.Config{Paths: []string{"./below/..."}}, "./below/deep::TestD/one passed\n./below/deep::TestD/two failed\n./below/deep::TestD failed\n"},

@@ -280,6 +280,7 @@ func (s *goSession) conclude(exit process.Exit, err error) (alone []string) {
 	defer s.release()
 	var under []string // way
 	for _, name := range s.order {
+		s.findEnd(name)
 		_, wanted := s.want[name]
 		if t := s.tests[name]; t != nil && !t.paused && (wanted || len(s.want) == 1) && !slices.Contains(under, name) {
 			under = append(under, name)
@@ -303,6 +304,16 @@ func (s *goSession) conclude(exit process.Exit, err error) (alone []string) {
 	return nil
 }
 
+// findEnd takes the end of a test from its output, where all tests have ended and Go has missed that of one: under a TestMain
+// that sets -v it misses what follows output without a newline.
+func (s *goSession) findEnd(top string) {
+	for _, action := range []string{"fail", "skip", "pass"} {
+		if t := s.tests[top]; t != nil && s.clean && strings.Contains(t.text(), "--- "+strings.ToUpper(action)+": "+top+" (") {
+			s.end(t, top, goEvent{Action: action, Test: top, Time: t.forked})
+		}
+	}
+}
+
 // rest gives verdicts to the cases of a package that did not run although it has ended.
 func (s *goSession) rest(why string, exit process.Exit) {
 	v := verdict{file: s.dirOf, verdict: labmesh.TestError, message: why}
@@ -321,7 +332,7 @@ func (s *goSession) rest(why string, exit process.Exit) {
 	case s.clean:
 		v.message = "there is no such test now, or the arguments leave it out"
 	case s.passed:
-		v.verdict, v.message = labmesh.TestSkipped, "its package ended well without running its tests: its TestMain leaves them out"
+		v.verdict, v.message = labmesh.TestSkipped, "its package ended well without a word of its tests: its TestMain leaves them out, or os.Stdout is replaced"
 	case strings.Contains(why, "*** Test killed"):
 		v.verdict, v.message = labmesh.TestTimeout, fmt.Sprintf("TestMain of %s, or what is set up before it, did not come to the tests\n%s", s.dirOf, why)
 	case strings.TrimSpace(why) == "":
