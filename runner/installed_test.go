@@ -22,6 +22,7 @@ class Case(unittest.TestCase):
         for python, env in ([sys.executable], {}), (["python3"], dict(os.environ, PYTHONPATH=".", PATH=os.path.dirname(sys.executable))), ([sys.executable, "-W", "error", "-uI"], {"PYTHONPATH": os.environ["PYTHONPATH"]}):
             said = subprocess.check_output(python + ["-Bc", code], env=env, cwd="/", text=True, stderr=subprocess.STDOUT)
             self.assertEqual(said, "1.2+g3 %s %s\n" % (sys.prefix, env.get("PYTHONPATH")))
+        self.assertEqual(os.spawnve(os.P_WAIT, sys.executable, [sys.executable, "-c", code], {}), 0)
     def test_plugin(self):
         self.assertEqual("my_plugin" in sys.modules, "pytest" in sys.modules)
 `

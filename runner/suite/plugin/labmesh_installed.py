@@ -98,11 +98,11 @@ def overlay(root: str, path: list) -> str:
 
 
 def keep_in_children(python: str, path: str) -> None:
-    """Has subprocess start python in place of this interpreter where that would not get this PYTHONPATH."""
+    """Has subprocess and os.execve start python in place of this interpreter where that would not get this PYTHONPATH."""
     import subprocess
 
     popen: Any = subprocess.Popen  # its inner parts have no types
-    plain, own = popen._execute_child, sys.executable
+    plain, plain_exec, own = popen._execute_child, os.execve, sys.executable
 
     def loses(args: "list | tuple", env: "dict | None") -> bool:
         program = os.fsdecode(args[0])
@@ -121,7 +121,16 @@ def keep_in_children(python: str, path: str) -> None:
                 args = [python, *args[1:]]
         plain(self, args, executable, *rest)
 
-    popen._execute_child = execute
+    @wraps(plain_exec)
+    def execve(path: "Any", argv: "Any", env: "Any") -> None:  # by which pexpect and sh start programs
+        with contextlib.suppress(Exception):
+            if loses([path, *argv[1:]], env):
+                path, argv = python, [python, *argv[1:]]
+        plain_exec(path, argv, env)
+
+    popen._execute_child, os.execve = execute, execve  # type: ignore[assignment]
+    if plain_exec in os.supports_fd:
+        os.supports_fd.add(execve)
 
 
 def install(plan: dict) -> None:
