@@ -90,3 +90,16 @@ func TestCoverageThatACrashLostIsExplained(t *testing.T) {
 		t.Error(said)
 	}
 }
+
+func TestBytecodeComesBackOnlyByName(t *testing.T) {
+	t.Parallel()
+	pythonFor(t, "pytest")
+	n := start(t, lab.Config{Nodes: 1, Slots: 1}).Nodes[0]
+	for pattern, want := range map[string]string{"**": "made", "*.pyc": "__pycache__"} {
+		dir, back := projectOf(t, map[string]string{"test_a.py": "def test_a(): open('made', 'w').close()\n"}), t.TempDir()
+		typedIn(t, n, dir, 0, "test", ".", "--artifact", pattern, "--artifacts-dir", back, "--env", "PYTHONDONTWRITEBYTECODE=")
+		if got, err := os.ReadDir(back); len(got) != 1 || got[0].Name() != want {
+			t.Errorf("%s: %v, %v", pattern, got, err)
+		}
+	}
+}

@@ -138,6 +138,7 @@ def test_1(tmp_path):
     py_compile.compile(path, str(tmp_path / "lib.pyc"), optimize=2)
     import lib
     with pytest.raises(AssertionError): lib.check()
+    os.remove(lib.__spec__.cached)  # any loader would take that
     assert Loader("lib", path).get_code("lib").co_names == ("other",)
     with pytest.warns(SyntaxWarning): import odd
 `}

@@ -135,7 +135,7 @@ func (b *bed) run(t testing.TB, a worker.Attempt) chunk {
 	}
 	_ = filepath.WalkDir(a.Work(), func(path string, _ os.DirEntry, _ error) error {
 		rel, _ := filepath.Rel(a.Work(), path)
-		if strings.Contains(rel, "__pycache__") || strings.Contains(rel, ".pytest_cache") || strings.Contains(rel, "labmesh") {
+		if strings.Contains(rel, ".pytest_cache") || strings.Contains(rel, "labmesh") {
 			t.Errorf("%s was left in the bundle", rel)
 		}
 		return nil

@@ -122,7 +122,6 @@ import os, sys, unittest
 class A(unittest.TestCase):
     def test_it(self):
         print("\udc80 ✓")
-        self.assertTrue(sys.flags.dont_write_bytecode)
         self.assertFalse({"PYTHONHASHSEED", "PYTHONUNBUFFERED", "PYTHONIOENCODING", "PYTHONDONTWRITEBYTECODE"} & set(os.environ))
 `
 	conf := suite.Config{Suite: "s", Framework: suite.Unittest, Cases: ids("test_a.py::A::test_it")}

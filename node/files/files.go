@@ -289,7 +289,10 @@ func (f *Files) Keep(ctx context.Context, dir string, patterns []string, extra s
 	if err != nil {
 		return nil, err
 	}
-	paths = slices.DeleteFunc(paths, func(name string) bool { return reserved(name) || !changed(filepath.Join(dir, name), since) })
+	bytecode := since.IsZero() || strings.Contains(strings.Join(patterns, " "), "pyc") // no test has written that, and each chunk has its own
+	paths = slices.DeleteFunc(paths, func(name string) bool {
+		return reserved(name) || !changed(filepath.Join(dir, name), since) || !bytecode && path.Base(path.Dir(name)) == "__pycache__"
+	})
 	if len(paths) == 0 { // without a path all of it would be packed
 		if dir, err = os.MkdirTemp(filepath.Dir(dir), "none-"); err != nil {
 			return nil, err

@@ -144,7 +144,7 @@ func (c *pyChunk) placesOf(cases []string) places {
 
 // interpreter is the n-th interpreter of the chunk. It is set up by flags, not by variables, which the programs that tests start would get too.
 func (c *pyChunk) interpreter(n int) worker.Program {
-	p := worker.Program{Name: c.py, Args: []string{"-B", "-u", c.file("labmesh_" + string(c.conf.Framework) + ".py"), c.file("plan." + strconv.Itoa(n))}, Grace: grace}
+	p := worker.Program{Name: c.py, Args: []string{"-u", c.file("labmesh_" + string(c.conf.Framework) + ".py"), c.file("plan." + strconv.Itoa(n))}, Grace: grace}
 	if seed := c.hashSeed(); seed != "" { // there is no flag for it: the interpreter takes it out again
 		p.Env = []string{"PYTHONHASHSEED=" + seed}
 	}

@@ -1,4 +1,4 @@
-"""Keeps the modules that Python compiles where the next chunk finds them: the interpreter writes no __pycache__."""
+"""Keeps the modules that Python compiles where the next chunk finds them: each has a fresh copy of the suite, without __pycache__."""
 import _imp
 import contextlib
 import io
@@ -32,16 +32,22 @@ class Compiled:
     def code(self, path: str, source: bytes, make: "Callable[[], CodeType]", kind: str = "") -> CodeType:
         """The code of a module, kept or made. One that the compiler warns of is not kept, so that every run has the warning."""
         file, head = self._place(path, kind), util.MAGIC_NUMBER + b"\3\0\0\0" + _own.hash(source)
+        beside = not kind and path.startswith(ROOT) and not sys.dont_write_bytecode  # as at home: for tests, and the programs that they start
         with contextlib.suppress(Exception):  # it is not kept, or damaged
             data = read(file)
             if data.startswith(head):
                 code = marshal.loads(data[len(head):])
                 _imp._fix_co_filename(code, path)  # type: ignore[attr-defined]  # the work directory is another one
+                if beside:
+                    write(_own.cache_of(path), data)
                 return code
         code, warned = heard(make)
         if not warned:
             with contextlib.suppress(Exception):  # it takes longer without
-                write(file, head + marshal.dumps(code))
+                data = head + marshal.dumps(code)
+                write(file, data)
+                if beside:
+                    write(_own.cache_of(path), data)
         return code
 
     def _place(self, path: str, kind: str) -> str:
