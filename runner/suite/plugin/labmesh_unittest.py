@@ -1,7 +1,6 @@
 """Runs or collects unittest tests by a plan, and says as an event what became of each.
 
-Started as a program: python3 labmesh_unittest.py plan.json. A test is named
-file::Class::method, with the file relative to the root of the suite.
+Started as a program: python3 labmesh_unittest.py plan.json.
 """
 import os
 import sys
@@ -10,10 +9,10 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 import labmesh_events as helpers
 import labmesh_machine as machine
+import labmesh_modules  # noqa: F401  # it notes the path before that changes
 from labmesh_compiled import keep_compiled
 from labmesh_exit import leave
 from labmesh_installed import install
-from labmesh_modules import is_package, load, module_name
 from labmesh_times import Stopwatch
 
 sys.path.remove(HERE)
@@ -23,12 +22,16 @@ if __name__ == "__main__":  # a child that is spawned has the path of its parent
 import argparse
 import contextlib
 import copy
-import fnmatch
 import itertools
 import traceback
 import unittest
 import warnings
 from collections.abc import Iterator
+
+sys.path.append(HERE)  # not earlier: unittest is to find the suite's own modules first, as at home
+from labmesh_discovery import Entry, collect
+
+sys.path.pop()
 
 
 def options(args):
@@ -44,68 +47,14 @@ def options(args):
     return parser.parse_args(args)
 
 
-def place(path):
-    """Where a file of the suite is: modules may go to another directory when they are imported."""
-    return os.path.join(helpers.here, path)
-
-
-def walk(path, pattern, strict, packages=True, above=()):
-    """The test files below path, in order. Where unittest would come to a package, its __init__.py is one too, and a link
-    to it is followed, unless that leads to a directory above. A strict walk enters packages alone, as unittest does."""
-    if not os.path.isdir(place(path)):
-        yield os.path.normpath(path)
-        return
-    own = os.path.join(path, "__init__.py")
-    if packages and is_package(path) and not fnmatch.fnmatch("__init__.py", pattern):
-        yield os.path.normpath(own)
-        package = sys.modules.get(module_name(own)[1])
-        if package is None or hasattr(package, "load_tests"):
-            return  # it could not be imported, skipped itself, or says what else there is
-    above += (os.path.realpath(place(path)),)
-    for name in sorted(os.listdir(place(path))):
-        at = os.path.join(path, name)
-        if os.path.isdir(place(at)):
-            within = packages and os.path.exists(place(os.path.join(at, "__init__.py")))
-            if strict and not within or os.path.islink(place(at)) and (not within or os.path.realpath(place(at)) in above):
-                continue
-            if not name.startswith(".") and (within or name not in ("__pycache__", "node_modules")) and not os.path.exists(place(os.path.join(at, "pyvenv.cfg"))):
-                yield from walk(at, pattern, strict, within, above)
-        elif fnmatch.fnmatch(name, pattern) and unittest.loader.VALID_MODULE_NAME.match(name):
-            yield os.path.normpath(at)
-
-
-def flatten(tests, around=()):
-    """Each test, with the suites around it that run their tests in a way of their own."""
-    if isinstance(tests, unittest.BaseTestSuite):
-        if type(tests).run is not unittest.TestSuite.run or type(tests).__call__ is not unittest.TestSuite.__call__:
-            around += (tests,)
-        for test in tests:
-            yield from flatten(test, around)
-    elif tests is not None:
-        yield tests, around
-
-
-def name_of(file, test, seen):
-    """The name of a test. Of those of a file that have the same one, as what load_tests makes may, the second is name[2]."""
-    if isinstance(test, unittest.TestCase) and hasattr(test, "_testMethodName") and type(test).__module__ != "doctest":
-        holder = type(test).__qualname__
-        if os.path.basename(file) == "__init__.py" and type(test).__module__ != module_name(file)[1]:
-            holder = "%s.%s" % (type(test).__module__, holder)  # of what load_tests finds in the package, many may have one name
-        name = "%s::%s::%s" % (file, holder, test._testMethodName)
-    else:
-        name = "%s::%s" % (file, test.id())
-    seen[name] = seen.get(name, 0) + 1
-    return helpers.short_id(name if seen[name] == 1 else "%s[%d]" % (name, seen[name]))
-
-
 # How verdicts rank: what comes later in a test makes one worse, never better.
 RANKS = ("passed", "skipped", "xfailed", "error", "failed")
 
 
 class Result(unittest.TextTestResult):
-    def __init__(self, events, plan, names, opts):
+    def __init__(self, events, plan, every, opts):
         super().__init__(unittest.TextTestRunner().stream, True, 0)  # it prints nothing, and has what a run of a test's own may use
-        self.events, self.plan, self.names = events, plan, names
+        self.events, self.plan, self.entries = events, plan, {id(entry.test()): entry for entry in every}
         self.stack, self.out = helpers.open_stack(plan), sys.stderr  # which tests may replace
         helpers.dump_on_crash(self.stack)
         self.buffer, self.tb_locals = opts.buffer, opts.locals
@@ -114,7 +63,7 @@ class Result(unittest.TextTestResult):
         self.open = None  # the newest test, whose class may still have something to tear down
         self.before = 0  # what had gone wrong when it began
         self.watch = Stopwatch(helpers.clock)
-        self.tests = []  # with their names
+        self.tests = []  # the entries of those to run
         self.ended = {}  # name: [verdict, texts, seconds], from when it begins
         self.ran = False  # whether the open test did: one may have a run of its own that does nothing
         self.host = None  # the open test, until it has stopped: tests that nobody collected are its parts, as copies for its scenarios are
@@ -145,9 +94,14 @@ class Result(unittest.TextTestResult):
         self.events.write("start", id=name)
         helpers.watch(self.stack, self.plan.get("timeout"))
 
-    def begin(self, test, said=0):
+    def entry_of(self, test: object) -> "Entry | None":
+        """That of a test which was collected."""
+        entry = self.entries.get(id(test))
+        return entry if entry and entry.test() is test else None  # else another object has its address by now
+
+    def begin(self, entry, said=0):
         """A test begins with what is set up for its class and its module. Said counts what has gone wrong with it already."""
-        name = self.names.get(id(test)) or test.id()
+        name = entry.name
         if name in self.ended:
             return
         self.settle()
@@ -155,21 +109,20 @@ class Result(unittest.TextTestResult):
         self.open, self.ran = name, False
         self.before = self.wrong() - said
         self.expect(name)
-        self.host = test if id(test) in self.names else None
+        self.host = self.entry_of(entry.test())
         self.watch.skip()
         self.watch.own = 0
-        if self.unready and self.unready[0](test):
+        if self.unready and self.unready[0](entry):
             self.ended[name][:2] = self.unready[1], [self.unready[2]]
         else:
             self.unready = None
 
-    def whose(self, test: unittest.TestCase) -> unittest.TestCase:
-        """The test that has the verdict for one."""
-        part = self.host is not None and isinstance(test, unittest.TestCase) and id(test) not in self.names
-        return self.host if part else test
+    def whose(self, test: unittest.TestCase) -> "Entry | None":
+        """The test that has the verdict for one, if any was collected."""
+        return self.entry_of(test) or (self.host if isinstance(test, unittest.TestCase) else None)
 
     def startTest(self, test):
-        self.begin(self.whose(test))
+        self.begin(self.whose(test) or Entry(test, test.id()))
         self.ran = True
         super().startTest(test)
 
@@ -178,7 +131,7 @@ class Result(unittest.TextTestResult):
         super().addSuccess(test)
 
     def stopTest(self, test):
-        if test is self.host:
+        if self.entry_of(test) is self.host:
             self.host = None
         if self.open:
             entry = self.ended[self.open]
@@ -189,12 +142,12 @@ class Result(unittest.TextTestResult):
         super().stopTest(test)
 
     def say(self, test, verdict, text, shown=True):
-        test = self.whose(test)
-        name = self.names.get(id(test))
+        own = test if isinstance(test, Entry) else self.whose(test)
+        name = own and own.name
         if name is None:
             self.outside(test, text)
         else:
-            self.begin(test, verdict in ("failed", "error"))  # unless it has: some are skipped without a start
+            self.begin(own, verdict in ("failed", "error"))  # unless it has: some are skipped without a start
             entry = self.ended[name]
             entry[0] = max(entry[0], verdict, key=RANKS.index)
             entry[1].append(text)
@@ -221,16 +174,16 @@ class Result(unittest.TextTestResult):
         """Gives a verdict to the tests that come next, as far as they are of the class or module that what is about, as in
         setUpClass (module.Class). A function may make many classes of one name."""
         scope = what.partition(" (")[2][:-1]
-        come = [(test, name) for test, name in self.tests if name not in self.ended or (name == self.open and not self.ran)]
-        first = next((type(test) for test, _ in come if scope in (type(test).__module__, unittest.util.strclass(type(test)))), None)
+        come = [entry for entry in self.tests if entry.name not in self.ended or (entry.name == self.open and not self.ran)]
+        first = next((entry.kind for entry in come if scope in (entry.kind.__module__, unittest.util.strclass(entry.kind))), None)
 
-        def within(test: unittest.TestCase) -> bool:
-            return type(test) is first or type(test).__module__ == scope
+        def within(entry: Entry) -> bool:
+            return entry.kind is first or entry.kind.__module__ == scope
 
         self.unready = within, verdict, text  # also for those that are taken on later
-        for test, name in itertools.takewhile(lambda one: within(one[0]), itertools.dropwhile(lambda one: not within(one[0]), come)):
-            self.begin(test)
-            self.ended[name][:2] = verdict, [text]
+        for entry in itertools.takewhile(within, itertools.dropwhile(lambda one: not within(one), come)):
+            self.begin(entry)
+            self.ended[entry.name][:2] = verdict, [text]
         self.settle()
 
     def addError(self, test, err):
@@ -248,7 +201,7 @@ class Result(unittest.TextTestResult):
             entry[0] = max(entry[0], "skipped", key=RANKS.index)
             entry[1].append("%s: %s" % (test._subDescription(), reason))
             return
-        if id(self.whose(test)) not in self.names:  # a class or a module
+        if self.whose(test) is None:  # a class or a module
             if not test.id().startswith("tearDown"):  # else its tests have run
                 self.not_set_up(test.id(), "skipped", str(reason))
             return
@@ -269,10 +222,6 @@ class Result(unittest.TextTestResult):
             self.say(test, "failed" if failed else "error", "%s\n%s" % (subtest._subDescription(), self._exc_info_to_string(err, test)))
 
 
-def name_in(entry):
-    return entry[1]
-
-
 TOGETHER_MAX = 1000  # tests that a suite runs in a way of its own at once: nobody else takes them over
 
 
@@ -289,9 +238,9 @@ class Whole(unittest.BaseTestSuite):
             super().run(result)
         except Exception:
             verdict, text = "error", "in the run of its suite: " + traceback.format_exc()
-        for test, name in self.named:
-            if name not in result.ended and not result.shouldStop:
-                result.say(test, verdict, text, verdict == "error")
+        for entry in self.named:
+            if entry.name not in result.ended and not result.shouldStop:
+                result.say(entry, verdict, text, verdict == "error")
         return result
 
 
@@ -301,12 +250,12 @@ class Suite(unittest.TestSuite):
     _last = _next = None
     _cleanup = False
 
-    def __init__(self, tests, claims, around, result, every):
-        """The tests come with their names, and around has the suites of some, by the ids of the tests. Every is the whole suite."""
+    def __init__(self, tests, claims, result, every):
+        """Takes the entries of the tests to run, and of every one in the suite."""
         super().__init__()
-        self.all, self.claims, self.around, self.result = tests, claims, around, result
+        self.all, self.claims, self.result = tests, claims, result
         claims.together = self.together
-        self.before = {id(test): before for (before, _), (test, _) in zip(every, every[1:])}
+        self.before = {entry: before.kind for before, entry in zip(every, every[1:])}
 
     def __iter__(self):
         """Each test when it is its turn, without those that others run by now. Those of a suite with a run of its own are left to it."""
@@ -314,20 +263,19 @@ class Suite(unittest.TestSuite):
         while True:
             self.claims.next(self.all, at)
             if at >= len(self.all):
+                yield unittest.BaseTestSuite()  # the loop of run holds what it had last while it tears down
                 return
             group = self.all[at:at + self.together(self.all, at)]
             at += len(group)
-            first, name = group[0]
             if self.suite_of(group[0]) is None:
-                yield first
+                yield group[0].take()
                 continue
-            self.result.expect(name)  # what the suite sets up is for it
+            self.result.expect(group[0].name)  # what the suite sets up is for it
             yield Whole(self.nested(group), group)
 
     def suite_of(self, entry, depth=0):
         """The suite that runs a test in a way of its own, or the next one within; None where there is none."""
-        around = self.around.get(id(entry[0]), ())
-        return around[depth] if depth < len(around) else None
+        return entry.suites[depth] if depth < len(entry.suites) else None
 
     def together(self, tests, at):
         """How many tests from that place on one suite runs in a way of its own; 1 where there is none."""
@@ -342,20 +290,20 @@ class Suite(unittest.TestSuite):
             some = list(some)
             own = self.suite_of(some[0], depth)
             if own is None:
-                yield from (test for test, _ in some)
+                yield from (entry.take() for entry in some)
             else:
                 own = copy.copy(own)
                 own._tests = list(self.nested(some, depth + 1))
                 yield own
 
     @contextlib.contextmanager
-    def timed(self, test: "unittest.TestCase | None", scope: str, what: str) -> "Iterator[None]":
+    def timed(self, entry: "Entry | None", scope: str, what: str) -> "Iterator[None]":
         """Is around what unittest does for the class or the module of a test. It counts for the test where that is their first."""
-        name, before = self.result.names.get(id(test), ""), type(self.before.get(id(test)))
+        name, kind, before = entry.name if entry else "", entry.kind if entry else object, self.before.get(entry, object)
         if scope == "class":
-            holder, first = name.rpartition("::")[0], before is not type(test)
+            holder, first = name.rpartition("::")[0], before is not kind
         else:
-            holder, first = name.partition("::")[0], before.__module__ != type(test).__module__
+            holder, first = name.partition("::")[0], before.__module__ != kind.__module__
         self.result.watch.enter(holder, what, first)
         try:
             yield
@@ -363,21 +311,21 @@ class Suite(unittest.TestSuite):
             self.result.watch.leave()
 
     def _handleModuleFixture(self, test: unittest.TestCase, result: Result) -> None:
-        with self.timed(test, "module", "up"):
+        with self.timed(self._next, "module", "up"):
             super()._handleModuleFixture(test, result)
 
     def _handleClassSetUp(self, test: unittest.TestCase, result: Result) -> None:
-        with self.timed(test, "class", "up"):
+        with self.timed(self._next, "class", "up"):
             super()._handleClassSetUp(test, result)
-        self._last = test
+        self._last = self._next
 
     def _tearDownPreviousClass(self, test, result):
         with self.timed(self._last, "class", "down"):
             super()._tearDownPreviousClass(test, result)
-        self._next = test
+        self._next = result.entry_of(test)
         if test is not None and self._get_previous_module(result) == type(test).__module__:
             result.settle()
-            result.begin(test)
+            result.begin(self._next)
 
     def _handleModuleTearDown(self, result):
         with self.timed(self._last, "module", "down"):
@@ -396,51 +344,6 @@ def clean_up(result: Result) -> None:
         plain._handleModuleTearDown(unheard)
 
 
-def collect(plan, events, opts, around):
-    """Each test that the paths of the plan name, with its own name. Around takes the suites that run it, by its id."""
-    loader, seen_files, taken = unittest.defaultTestLoader, set(), {}  # which modules may set up otherwise
-    loader.testNamePatterns = [p if "*" in p else "*%s*" % p for p in opts.patterns] or None
-    paths = helpers.paths_of(plan, events)
-    starts = [at if os.path.isdir(at) else os.path.dirname(at) for at in (os.path.normpath(place(path.partition("::")[0])) for path in paths)]
-    for path in paths:
-        for file in walk(path.partition("::")[0], opts.pattern, opts.discover):
-            if file in seen_files:
-                continue
-            seen_files.add(file)
-            events.write("importing", id=file)
-            found, seen = [], {}
-            try:
-                module = load(file, starts)
-                found = list(flatten(loader.loadTestsFromModule(module, pattern=opts.pattern)))
-            except unittest.SkipTest as e:
-                helpers.say_skipped(events, plan.get("share"), file, str(e))
-            except KeyboardInterrupt:
-                raise
-            except BaseException:
-                events.write("error", id=file, text=helpers.clip(traceback.format_exc()))
-            for test, suites in found:
-                if type(test).__name__ == "_FailedTest":
-                    events.write("error", id=file, text=helpers.clip(str(getattr(test, "_exception", test))))
-                    continue
-                name = name_of(file, test, seen)
-                if any(named(path, file, name) for path in paths):
-                    if id(test) in taken:  # each run of it has a verdict
-                        test = copy.copy(test)
-                    taken[id(test)] = test
-                    if suites:
-                        around[id(test)] = suites
-                    yield test, name
-
-
-def named(path, file, name):
-    """Whether a path, as in dir, file.py or file.py::Class::method, names a test of a file."""
-    path, _, node = path.partition("::")
-    path = os.path.normpath(path)
-    if path != "." and path != file and not file.startswith(path + os.sep):
-        return False
-    return not node or (name + "::").startswith("%s::%s::" % (file, node))
-
-
 def main():
     plan = helpers.load_plan()
     install(plan)
@@ -449,33 +352,33 @@ def main():
     events.write("python", minor=sys.version_info.minor)
     opts = options(plan.get("args") or [])
     sys.argv[:] = [os.path.basename(sys.executable) + " -m unittest", *plan.get("args", ())]  # as unittest leaves it
-    share, every, tests, around = plan.get("share"), [], [], {}
-    claims = helpers.Claims(plan, events, name_in)
+    share, every, tests = plan.get("share"), [], []
+    claims = helpers.Claims(plan, events, lambda entry: entry.name)
     if plan.get("collect") or share:
         events.write("modules", modules=machine.modules(helpers.here))
-        for test, name in collect(plan, events, opts, around):
-            every.append((test, name))
-            if machine.decorated(type(test), getattr(test, "_testMethodName", "")):
-                events.write("marked", id=name)
-            if not share or helpers.in_share(share, name):
-                events.write("item", id=name)
-                tests.append((test, name))
+        for entry in collect(plan, events, opts):
+            every.append(entry)
+            if machine.decorated(entry.kind, getattr(entry.test(), "_testMethodName", "")):
+                events.write("marked", id=entry.name)
+            if not share or helpers.in_share(share, entry.name):
+                events.write("item", id=entry.name)
+                tests.append(entry)
     else:
-        every = list(collect(plan, events, opts, around))
-        for at, name in helpers.find_by_place(plan.get("places") or {}, [name for _, name in every]).items():
-            every[at] = every[at][0], name
+        every = list(collect(plan, events, opts))
+        for at, name in helpers.find_by_place(plan.get("places") or {}, [entry.name for entry in every]).items():
+            every[at].name = name
         want = set(plan["cases"])
-        tests = [(test, name) for test, name in every if name in want]
+        tests = [entry for entry in every if entry.name in want]
     if share:
         claims.know(every)
-        helpers.list_all(plan, events, [name for _, name in every])
+        helpers.list_all(plan, events, [entry.name for entry in every])
     code, setups = 0, {}
     if not plan.get("collect"):
-        have = {name for _, name in tests}
+        have = {entry.name for entry in tests}
         for name in plan.get("cases", ()):
             if name not in have:
                 events.write("missing", id=name)
-        result = Result(events, plan, {id(test): name for test, name in every}, opts)
+        result = Result(events, plan, every, opts)
         events.write("collected")
         result.tests = tests
         try:
@@ -483,7 +386,7 @@ def main():
                 if not sys.warnoptions:
                     warnings.simplefilter("default")  # as python3 -m unittest does: tests may count warnings
                 result.startTestRun()  # which modules may have replaced, to set up what all share
-                Suite(tests, claims, around, result, every)(result)
+                Suite(tests, claims, result, every)(result)
                 result.settle()
                 result.stopTestRun()
         except KeyboardInterrupt:
