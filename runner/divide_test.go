@@ -111,6 +111,15 @@ func TestAFileThatIsToGoWholeStaysOnceItHasBegun(t *testing.T) {
 	giveBack(t, suite.Unittest, tree, all, append(slices.Clone(all[1:6]), labmesh.WholeFile(all[0]), labmesh.WholeFile(all[3])), all[3:6])
 }
 
+func TestALoopWithItsOwnListLeavesReleasedCasesToOthers(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	tree, all := divisible(suite.Pytest, 3, 3)
+	tree["conftest.py"] = loopOver("list(session.items)")
+	released := []string{all[1], all[2], all[5], all[8]}
+	giveBack(t, suite.Pytest, tree, all, released, released)
+}
+
 func giveBack(t *testing.T, framework suite.Framework, tree map[string]string, all, asked, want []string) {
 	t.Helper()
 	b := newBed(t)

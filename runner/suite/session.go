@@ -22,6 +22,7 @@ import (
 type event struct {
 	Kind    string              `json:"e"`
 	ID      string              `json:"id"`
+	Of      string              `json:"of"` // of a run that nobody has collected: the test that it repeats, else its own id
 	Text    string              `json:"text"`
 	Verdict labmesh.TestVerdict `json:"verdict"`
 	Seconds float64             `json:"seconds"`
@@ -138,6 +139,10 @@ func (s *session) line(line []byte) {
 	if s.c.followPort(e.Kind); s.c.turn.clashed {
 		return // it does not count
 	}
+	if e.Of != "" && !s.cases[e.ID] {
+		s.cases[e.ID], s.c.quarantine[e.ID] = true, s.c.quarantine[e.Of] || likeAny(s.c.conf.Quarantine, e.Of)
+		delete(s.c.ended, e.ID) // an interpreter before may have had one too
+	}
 	switch e.Kind {
 	case kindItem:
 		s.found.items = append(s.found.items, e.ID)
@@ -212,6 +217,10 @@ func (s *session) end(e event) {
 	}
 	switch e.Verdict {
 	case labmesh.TestPassed, labmesh.TestFailed, labmesh.TestError, labmesh.TestSkipped, labmesh.TestXFailed, labmesh.TestXPassed:
+		if e.Of != "" { // nobody would miss it
+			s.say(e.ID, e.Verdict, e.Seconds, e.Text)
+			return
+		}
 		s.sayLast()
 		if s.last = &e; e.Verdict.Bad() || s.ahead == nil || len(s.ahead) > 0 {
 			s.sayLast()

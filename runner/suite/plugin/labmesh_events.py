@@ -88,6 +88,7 @@ class Claims:
         self._file, self._read = Held(plan["released"], os.O_RDONLY), plan["released_before"]
         self._events, self._name = events, name
         self._known = {}  # by name: the tests that can be added
+        self._given = set()  # the names of those that others run by now
         self._began, self._shared = clock(), (plan.get("share") or {}).get("parts", 1) > 1
         self.patience, self._later = 0, 0  # seconds for which it waits for more, in all: at once, or when others have taken a part of its tests
         self.together = lambda tests, at: 1  # how many tests from a place on begin at once
@@ -102,6 +103,9 @@ class Claims:
     def decides(self):
         """Whether this is the process that was started, and not a child that runs one test."""
         return _own.getpid() == _pid
+
+    def is_given(self, test: object) -> bool:
+        return bool(self._given) and as_read(self._name(test)) in self._given
 
     def next(self, tests, at, kind="ahead"):
         """Changes tests, from the one at `at` on, as it was asked for, and says which is there then, in an event of that
@@ -158,6 +162,7 @@ class Claims:
         for line in lines:
             if isinstance(line, str):
                 gone.add(line)
+                self._given.add(line)
                 continue
             self._drop(tests, at, gone)
             if isinstance(line, list):
@@ -184,6 +189,7 @@ class Claims:
 
     def _find(self, names: "list[str]", own: dict) -> list:
         found = []
+        self._given.difference_update(names)
         for name in names:
             test = own.get(name) or self._known.get(name)
             if test is None:
@@ -356,8 +362,8 @@ def load_plan() -> dict:
     if os.environ.get("PYTHONHASHSEED", "") == plan.get("hash_seed"):
         del os.environ["PYTHONHASHSEED"]
     if "PYTHONIOENCODING" not in os.environ and hasattr(sys.stdout, "reconfigure"):
-        for stream in sys.stdout, sys.stderr:
-            stream.reconfigure(encoding="utf-8", errors="backslashreplace")
+        for stream, errors in (sys.stdout, "surrogateescape"), (sys.stderr, "backslashreplace"):  # as in the locale C.UTF-8
+            stream.reconfigure(encoding="utf-8", errors=errors)
     name_root(plan.get("repository", ""), os.path.join(os.path.dirname(plan["events"]), "named"))
     return plan
 

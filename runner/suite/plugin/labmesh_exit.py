@@ -32,4 +32,4 @@ def leave(events: "Events", code: int) -> None:
     atexit.register(handlers_begin)  # the last is called first
     signal(SIGALRM, give_up)
     alarm(THREADS_MAX)
-    sys.exit(code)
+    raise SystemExit(code)  # a test may have left a mock for sys.exit

@@ -22,6 +22,12 @@ if TYPE_CHECKING:
     from labmesh_machine import Vocabulary
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, HERE)
+from labmesh_order import Order, tear_down
+from labmesh_reports import judge, reason, sections
+
+sys.path.remove(HERE)
+
 CAPTURE_MAX = 1 << 20  # bytes of captured output that are kept, from its beginning and its end each
 NO_TESTS = 5  # exit code of pytest
 WARNINGS_MAX, WARNING_MAX = 100, 300  # of one interpreter, and characters of each
@@ -36,19 +42,20 @@ class Plugin:
         self.stack = helpers.open_stack(plan)
         self.reports = []
         self.watch = watch
-        self.finished = None  # its name, once a try of it has ended
+        self.finished = None  # its run, once a try of it has ended
         self.said = False  # whether there was a start or a report of it
         self.within = False  # pytest's own protocol for a test; plugins may run tests without
         self.silent = {}  # tests that a plugin took and said nothing of
         self.share = plan.get("share")
         self.ids = {}  # how others know the tests, by what pytest calls them: that may depend on the machine, and tests may look at it
+        self.names = {}  # and by their objects: a plugin may give one another name when it runs
+        self.times = Counter()  # how often each has ended
         self.claims = helpers.Claims(plan, self.events, self.id_of)
         self.warned = set()
-        self.at, self.over = 0, None  # the newest test after which it was looked what is next, and its place
+        self.order = Order(self.claims, watch)
         self.root, self.files = ".", {}  # from where pytest names what it collects, as seen from here, and files by these names
         self.needs, self.aside = None, False  # what tests depend on, and whether that runs
-        self.all, self.successor, self.predecessor = [], {}, {}  # the tests that were collected, and of each among them
-        self.mine, self.shown = [], []  # those that this interpreter is to run, and all as tests and fixtures see them
+        self.successor, self.predecessor = {}, {}  # of each test, among all that were collected
         self.item, self.midway = None, set()  # the test at hand, and nodes of which others ran the first tests
         self.stints = {}  # once a shared fixture has failed
         self.want = None
@@ -90,7 +97,7 @@ class Plugin:
     # Collection.
 
     def id_of(self, item):
-        return self.ids.get(item.nodeid, item.nodeid)
+        return self.names.get(id(item)) or self.ids.get(item.nodeid, item.nodeid)
 
     def name_of(self, nodeid, file=None):
         """What pytest calls so, as everybody else knows it: by the path of its file from here."""
@@ -127,7 +134,7 @@ class Plugin:
 
     def choose(self, items: list) -> None:
         """Leaves of all items those that this interpreter is to run."""
-        self.all, self.shown = list(items), list(items)
+        self.order.know(items)
         self.successor, self.predecessor = dict(zip(items, items[1:])), dict(zip(items[1:], items))
         if self.share:
             self.claims.know(items)
@@ -137,6 +144,7 @@ class Plugin:
             for at, name in self.helpers.find_by_place(self.plan.get("places") or {}, [self.id_of(item) for item in items]).items():
                 self.ids[items[at].nodeid] = name
             items[:] = [item for item in items if self.id_of(item) in self.want]
+        self.names = {id(item): self.id_of(item) for item in self.order.all}
 
     def collected(self, session: "Session") -> None:
         """Says which items were chosen, or which of those asked for are not there."""
@@ -158,19 +166,39 @@ class Plugin:
         self.reports, self.finished, self.said = [], None, False
         self.watch.own = 0
 
+    def run_of(self, nodeid: str) -> dict:
+        """How events name the run of a test. One that nobody has collected is a case of its own, and says which it is of: a plugin
+        may run a test several times, or make tests as it goes."""
+        at_hand = self.within and (nodeid == self.item.nodeid or nodeid not in self.ids)
+        name = at_hand and self.names.get(id(self.item)) or self.ids.get(nodeid)
+        if name and not self.times[name]:
+            return {"id": name}
+        name = name or self.helpers.short_id(self.name_of(nodeid))
+        file, colons, rest = name.partition("::")
+        function, bracket, params = rest.partition("[")
+        again = " (run %d)" % (self.times[name] + 1) if self.times[name] else ""
+        return {"id": file + colons + function + again + bracket + params, "of": name}
+
+    def pytest_runtest_protocol(self, item: "Item") -> "bool | None":
+        """Passes over a test that others run by now: a plugin's loop may have its own list of them."""
+        return None if self.within else self.claims.is_given(item) or None
+
     def pytest_runtest_logstart(self, nodeid, location):
         self.silent.pop(nodeid, None)
         if not self.within:
             self.begin()
         self.finished, self.said = None, True
-        self.events.write("start", id=self.ids.get(nodeid, nodeid))
+        self.start(nodeid)
+
+    def start(self, nodeid: str) -> None:
+        self.events.write("start", **self.run_of(nodeid))
         self.helpers.watch(self.stack, self.plan.get("timeout"))
         self.watch.skip()
 
     def pytest_runtest_logreport(self, report):
         self.said = True
         self.watch.lap()
-        if report.when == "teardown" and any("already in use" in text or "EADDRINUSE" in text for _, text in report.sections):
+        if report.when == "teardown" and any("already in use" in text or "EADDRINUSE" in text for _, text in sections(report)):
             self.events.write("in use")
         if report.outcome == "rerun":
             self.reports = [r for r in self.reports if r.failed]  # what this try passed does not count
@@ -182,20 +210,21 @@ class Plugin:
     def pytest_runtest_logfinish(self, nodeid, location):
         if self.plan.get("timeout"):
             self.helpers.unwatch()
-        self.finished = nodeid
+        self.finished = self.run_of(nodeid)
         if not self.within:
             self.end()
 
     def end(self):
         """A test is over, whichever of its tries was the last."""
-        nodeid = self.finished
-        if nodeid is None or not self.reports:
+        run, self.finished = self.finished, None
+        if run is None or not self.reports:
             return
         verdict, text = judge(self.reports)
         if verdict in ("failed", "error") and self.words and self.item:
             text += not_known(self.words.unknown_marks([self.item]))
-        name = self.ids.get(nodeid, nodeid)
-        self.events.write("end", id=name, verdict=verdict, seconds=round(self.watch.own, 6), text=self.helpers.clip(self.helpers.with_root(text)))
+        name = run.get("of", run["id"])
+        self.times[name] += 1
+        self.events.write("end", **run, verdict=verdict, seconds=round(self.watch.own, 6), text=self.helpers.clip(self.helpers.with_root(text)))
         if self.plan.get("fail_fast") and verdict in ("failed", "error") and name not in self.plan.get("quarantine", ()):
             self.config.labmesh_session.shouldstop = "fail fast"
 
@@ -229,8 +258,8 @@ class Plugin:
         anew = varies and before.get(fixture.argname) != request.param_index  # also where the suite is not shared out
         if fixture.scope != "session":
             return self.name_of(request.node.nodeid).replace("::()", ""), anew or request.node not in self.midway
-        users = [item for item in self.all if fixture.argname in getattr(item, "fixturenames", ())]
-        if self.item is None or 2 * len(users) > len(self.all) and not varies:
+        users = [item for item in self.order.all if fixture.argname in getattr(item, "fixturenames", ())]
+        if self.item is None or 2 * len(users) > len(self.order.all) and not varies:
             return "", False
         return self.id_of(self.item).partition("::")[0], anew or not users or users[0] is self.item
 
@@ -239,7 +268,7 @@ class Plugin:
         report.labmesh_of, holder = shared_by(item, error)
         if holder is None:
             return
-        self.stints = self.stints or stints(self.all)
+        self.stints = self.stints or stints(self.order.all)
         if self.stints.get((item, holder), 1) > 1:  # pytest alone sets it up as often, and has an error each time
             report.labmesh_of = "%s, time %d\n" % (report.labmesh_of.rstrip("\n"), self.stints[item, holder])
         last = item  # after which pytest alone takes the fixture down, and whose mark alone can excuse it
@@ -268,21 +297,6 @@ class Plugin:
                 self.aside = False
                 self.helpers.unwatch()
 
-    def next(self, item):
-        """The test that comes after item. From now on nobody else runs it."""
-        items = self.mine if item.session.items is self.shown else item.session.items
-        while self.at < len(items) and items[self.at] is not item:
-            self.at += 1
-        if len(self.shown) != len(self.all):  # a test has added some, or taken some away
-            items[self.at + 1:self.at + 1] = (Counter(self.shown) - Counter(self.all)).elements()
-            self.all = list(self.shown)
-        self.over = item
-        self.watch.lap()
-        if self.claims.next(items, self.at + 1):
-            item.session.testscollected = len(items)  # of which it prints how many are done
-        self.watch.skip()  # it may have waited
-        return items[self.at + 1] if self.at + 1 < len(items) else None
-
     def show(self, report):
         """Prints a failure when it happens: at the end may be too late."""
         terminal = self.config.pluginmanager.get_plugin("terminalreporter")
@@ -293,7 +307,7 @@ class Plugin:
             writer.line()
             terminal.write_sep("_", "%s of %s failed" % (report.when, report.nodeid))
             report.toterminal(writer)
-            for name, content in report.sections:
+            for name, content in sections(report):
                 terminal.write_sep("-", name)
                 writer.line(content[-CAPTURE_MAX:].rstrip("\n"))
             terminal.currentfspath = None
@@ -329,7 +343,7 @@ def hooks(pytest, plugin, needs, cover, machine):
         @pytest.hookimpl(hookwrapper=True, trylast=True)
         def pytest_runtestloop(self, session: "Session") -> "Iterator[None]":
             yield
-            if len(session.items) < len(plugin.all):
+            if len(session.items) < len(plugin.order.all):
                 spare_snapshots(session.config, plugin.events)
             # pytest-cov is about to report. Until now a conftest.py may have changed what it is asked for.
             coverage = session.config.pluginmanager.get_plugin("_cov")
@@ -344,21 +358,24 @@ def hooks(pytest, plugin, needs, cover, machine):
 
         @pytest.hookimpl(hookwrapper=True)
         def pytest_runtest_protocol(self, item):
-            # Fixtures look at the session's tests to set up what those need, and this interpreter may yet take on any of them.
+            if plugin.claims.is_given(item):
+                yield
+                return
             session, before = item.session, item.session.items
-            if before is not plugin.shown:
-                plugin.mine, session.items = before, plugin.shown
+            plugin.order.begin(item)
             plugin.arrive(item)
             plugin.prepare(item)
             plugin.begin()
             plugin.within = True
             took = yield
+            if plugin.finished is None and not took.excinfo and any(r.when != "setup" or not r.passed for r in plugin.reports):
+                plugin.pytest_runtest_logfinish(item.nodeid, None)  # a protocol of the suite's own need not say that
             plugin.within, session.items = False, before
             if not (plugin.said or took.excinfo):
                 plugin.silent[item.nodeid] = True
             plugin.end()
-            if plugin.over is not item:  # another process took it down
-                plugin.next(item)
+            if plugin.order.over is not item:  # another process took it down
+                plugin.order.look(item)
 
         @pytest.hookimpl(hookwrapper=True)
         def pytest_fixture_setup(self, fixturedef: "FixtureDef", request: "FixtureRequest") -> "Iterator[None]":
@@ -376,12 +393,16 @@ def hooks(pytest, plugin, needs, cover, machine):
                 plugin.torn_down(item, made.get_result(), call.excinfo.value)
 
         @pytest.hookimpl(tryfirst=True)
+        def pytest_runtest_setup(self, item: "Item") -> None:
+            if plugin.within and not plugin.said:  # a protocol of the suite's own need not say when a test begins
+                plugin.start(item.nodeid)
+            if plugin.within:
+                plugin.order.before_setup(item)
+
+        @pytest.hookimpl(tryfirst=True)
         def pytest_runtest_teardown(self, item, nextitem):
-            # What stays up is what the next test needs too. Pytest chose that one before this one ran, and others may have it by now.
             if plugin.claims.decides() and not plugin.aside:
-                real = plugin.next(item)
-                if real is not nextitem:
-                    tear_down_for(item.session, real)
+                plugin.order.before_teardown(item, nextitem)
 
         @pytest.hookimpl(hookwrapper=True)
         def pytest_collection_modifyitems(self, session, config):
@@ -457,28 +478,6 @@ def takes_down(at: "TracebackType | None") -> bool:
     return False
 
 
-def tear_down(session, nextitem):
-    """Takes down what nextitem does not need."""
-    try:
-        session._setupstate.teardown_exact(nextitem)
-    except TypeError:  # before pytest 7
-        session._setupstate.teardown_exact(None, nextitem)
-
-
-def tear_down_for(session, real):
-    """Has pytest keep up what the test real needs when it next tears down, and not what the one that it has chosen does."""
-    state = session._setupstate
-
-    def once(*given):
-        state.__dict__.pop("teardown_exact", None)
-        type(state).teardown_exact(state, *given[:-1], real)
-
-    try:
-        state.teardown_exact = once
-    except AttributeError:
-        pass  # some of it is set up again
-
-
 def settle_names(items, plugin, File):
     """Gives tests ids that are the same wherever they run, also with parameters that are paths, and tells those apart to which
     a collector of the suite's own gives the same name."""
@@ -515,55 +514,6 @@ def only(name, seen):
 def not_known(names: "list[str]") -> str:
     """What a failure ends in that may come from a missing plugin."""
     return "\n--- pytest on this worker does not know: %s ---" % ", ".join(names[:10]) if names else ""
-
-
-def reason(report):
-    if isinstance(report.longrepr, tuple) and len(report.longrepr) == 3:
-        text = report.longrepr[2]
-        return text[len("Skipped: "):] if text.startswith("Skipped: ") else text
-    return str(report.longrepr)
-
-
-# How verdicts rank: what comes later in a test makes one worse, never better.
-RANKS = ("passed", "xpassed", "skipped", "xfailed", "error", "failed")
-
-
-def verdict_of(report):
-    """What one phase of a test, or a subtest, says about the test, and in which words."""
-    expected = getattr(report, "wasxfail", None)
-    if report.failed:
-        at_call = report.when not in ("setup", "teardown")  # pytest-forked has another word where a test ended its process
-        return "failed" if at_call else "error", ("" if at_call else "in %s: %s" % (report.when, getattr(report, "labmesh_of", ""))) + str(report.longrepr)
-    if report.skipped and expected is not None:
-        return "xfailed", expected or "expected to fail"
-    if report.skipped:
-        return "skipped", reason(report)
-    if report.when == "call" and expected is not None:
-        return "xpassed", expected or "expected to fail"
-    return "passed", ""
-
-
-def judge(reports):
-    """The verdict on a test, and what to say about it, from the reports of its phases."""
-    verdict, texts, failures = "passed", [], 0
-    for r in reports:
-        v, text = verdict_of(r)
-        if verdict != "error" and RANKS.index(v) > RANKS.index(verdict):
-            verdict = v
-        if text and text not in texts:
-            if v in ("failed", "error"):  # a reason to skip the test says less
-                texts.insert(failures, text)
-                failures += 1
-            else:
-                texts.append(text)
-    if verdict in ("failed", "error"):
-        most, seen = 1200, set()
-        for r in reports:
-            for name, content in r.sections:
-                if content and name not in seen:
-                    seen.add(name)
-                    texts.append("--- %s ---\n%s" % (name, content[-most:]))
-    return verdict, "\n".join(texts)
 
 
 def bound_capture():
@@ -620,6 +570,12 @@ def arguments(plan: dict, helpers: "ModuleType") -> "list[str]":
         return arg
 
     return [moved(arg) for arg in plan.get("args", [])]
+
+
+def as_typed(paths: "list[str]", given: "list[str]") -> "list[str]":
+    """The command line without the options of labmesh: code under test may parse it. For all tests here people type no path."""
+    script = os.path.join(os.path.dirname(sys.executable), "pytest")
+    return [script if os.path.exists(script) else "pytest"] + ([] if paths == ["."] else paths) + given
 
 
 def configuration(args: "list[str]", paths: "list[str]", here: str) -> "list[str]":
@@ -686,13 +642,14 @@ def main():
     code, watch = 0, Stopwatch(helpers.clock)
     if paths:
         plugin = Plugin(pytest, helpers, plan, events, watch)
-        sys.argv[:] = ["pytest"] + args
+        sys.argv[:] = as_typed(paths, given)
+        access = os.access  # tests may leave mocks behind
         code = int(pytest.main(args, plugins=[plugin, hooks(pytest, plugin, needs, cover, machine)]))
-        if code == NO_TESTS and not plan.get("collect") and plugin.over is None:
+        if code == NO_TESTS and not plan.get("collect") and plugin.order.over is None:
             code = 0  # all that it was to run skipped itself, or others run it
         for nodeid in plugin.silent:
             events.write("end", id=plugin.ids.get(nodeid, nodeid), verdict="skipped", seconds=0, text="a plugin, or a conftest.py, had it not run")
-        if os.path.exists(plan["coverage"]):
+        if access(plan["coverage"], os.F_OK):
             cover.free_of_place(plan["coverage"])
     events.write("done", code=code, setups=watch.setups())
     leave(events, code)

@@ -1,0 +1,152 @@
+package runner_test
+
+import (
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/runner/suite"
+)
+
+// loopOver is a conftest.py that runs a list of tests by a loop of its own.
+func loopOver(list string) string {
+	return `
+def pytest_runtestloop(session):
+    items = [] if session.config.option.collectonly else ` + list + `
+    for item, after in zip(items, items[1:] + [None]):
+        session.config.hook.pytest_runtest_protocol(item=item, nextitem=None if after is item else after)
+    return True
+`
+}
+
+// countsAsAlone fails unless a tree has as many tests of each verdict as with its framework alone, and they have these ids among them.
+func countsAsAlone(t *testing.T, framework suite.Framework, tree map[string]string, named ...string) {
+	t.Helper()
+	want, _ := saidAlone(t, framework, tree)
+	for _, opened := range []bool{false, true} {
+		got := told(t, newBed(t), tree, suite.Config{Suite: "s", Framework: framework}, opened)
+		lacks := slices.ContainsFunc(named, func(id string) bool { return got[id] == "" })
+		if len(want) == 0 || lacks || !slices.Equal(slices.Sorted(maps.Values(got)), slices.Sorted(maps.Values(want))) {
+			t.Errorf("opened %v: %v\nalone: %v", opened, got, want)
+		}
+	}
+}
+
+func TestAConftestMayRunTestsInItsOwnWay(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const tests = `
+import pytest
+@pytest.fixture(scope="module")
+def shared(): return []
+def test_a(shared): shared.append(1)
+def test_b(shared): assert shared
+`
+	const protocol = "from _pytest import runner\ndef pytest_runtest_protocol(item, nextitem):\n    "
+	for name, conftest := range map[string]string{
+		"no start or finish": protocol + "return bool(runner.runtestprotocol(item, nextitem=nextitem))",
+		"no finish":          protocol + "item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location); return bool(runner.runtestprotocol(item, nextitem=nextitem))",
+		"nothing shared":     protocol + "return runner.pytest_runtest_protocol(item, None)",
+		"other names":        protocol + "item._nodeid += ' (described)'",
+		"a list that shrinks": "def pytest_runtestloop(session):\n    while session.items and not session.config.option.collectonly:\n" +
+			"        session.config.hook.pytest_runtest_protocol(item=session.items.pop(0), nextitem=(session.items or [None])[0])\n    return True\n",
+		"sections that are no text": "def pytest_runtest_call(item): item.add_report_section('call', 'seconds', 3.5)",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			countsAsAlone(t, suite.Pytest, map[string]string{"conftest.py": conftest, "test_a.py": tests}, "test_a.py::test_a", "test_a.py::test_b")
+		})
+	}
+}
+
+func TestEachRunOfATestInALoopCounts(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const first, second = "test_a.py::test_a[x]", "test_a.py::test_a (run 2)[x]"
+	for _, c := range []struct {
+		does       string
+		verdict    labmesh.TestVerdict
+		quarantine []string
+	}{{"assert 0", labmesh.TestFailed, nil}, {"assert 0", labmesh.TestFailed, ids(first)}, {"os._exit(0)", labmesh.TestCrashed, nil}, {"time.sleep(600)", labmesh.TestTimeout, nil}} {
+		tree := map[string]string{"conftest.py": loopOver("session.items * 2"),
+			"test_a.py": "import os, time, pytest\nran = []\n@pytest.mark.parametrize('p', 'x')\ndef test_a(p):\n    if ran: " + c.does + "\n    ran.append(p)\n"}
+		got := runChunk(t, tree, suite.Config{Framework: suite.Pytest, Cases: ids(first), Quarantine: c.quarantine, CaseTimeout: 3})
+		got.want(t, first, labmesh.TestPassed, "")
+		if got.want(t, second, c.verdict, ""); got.outcome.OK != (c.quarantine != nil) {
+			t.Errorf("%+v: %+v", c, got.outcome)
+		}
+	}
+}
+
+func TestAReasonToExpectAFailureNeedNotBeText(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	countsAsAlone(t, suite.Pytest, map[string]string{"test_a.py": `
+import pytest
+@pytest.mark.xfail(reason=("a comma too many",))
+def test_a(): assert 0
+@pytest.mark.xfail(reason=1234)
+def test_b(): pass
+@pytest.mark.xfail(reason=None)
+def test_c(): assert 0
+`})
+}
+
+func TestTestsFindTheCommandLineAndBytecodeAsAtHome(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	tree := map[string]string{"lib.py": "", "test_a.py": `
+import os, sys, lib
+def test_arguments(): assert sys.argv[1:] == ["-s"]
+def test_bytecode(tmp_path, monkeypatch):
+    (tmp_path / "made.py").touch()
+    monkeypatch.syspath_prepend(tmp_path)
+    import made
+    assert os.path.exists(made.__spec__.cached) and os.path.exists(lib.__spec__.cached)
+def test_encoding(): assert sys.stdout.errors == "surrogateescape"
+`}
+	if c := runChunk(t, tree, suite.Config{Framework: suite.Pytest, Args: ids("-s"), Share: &suite.Share{Parts: 1}}); c.result.Passed != 3 {
+		t.Errorf("%+v", c.cases)
+	}
+}
+
+func TestUnittestLetsGoOfATestThatHasRun(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const tests = `
+import unittest, weakref
+alive = weakref.WeakSet()
+class Model: pass
+class A(unittest.TestCase):
+    def setUp(self):
+        assert not alive
+        self.model = Model()
+        alive.add(self.model)
+    @classmethod
+    def tearDownClass(cls): assert not alive
+    def test_a(self): pass
+    def test_b(self): pass
+class B(A): pass
+class Own(unittest.TestSuite):
+    def run(self, result): return super().run(result)
+`
+	for _, more := range []string{"", "def load_tests(loader, tests, pattern): return Own(tests)\n"} {
+		countsAsAlone(t, suite.Unittest, map[string]string{"test_a.py": tests + more})
+	}
+}
+
+func TestLoadTestsGoesOnWithTheDiscovery(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const id = "pk/tests/__init__.py::test_a.A::test_a"
+	tree := func(needs string) map[string]string {
+		return map[string]string{"pk/__init__.py": "", "pk/tests/helper.py": "",
+			"pk/tests/__init__.py": "import os\ndef load_tests(loader, tests, pattern): return loader.discover(os.path.dirname(__file__), 'test*.py')\n",
+			"pk/tests/test_a.py":   needs + "\nimport unittest\nclass A(unittest.TestCase):\n    def test_a(self): pass\n"}
+	}
+	countsAsAlone(t, suite.Unittest, tree("from . import helper"), id)
+	if got := told(t, newBed(t), tree("import helper"), suite.Config{Framework: suite.Unittest}, false); len(got) != 1 || got[id] != "passed" {
+		t.Errorf("a suite for `unittest pk.tests`: %v", got)
+	}
+}

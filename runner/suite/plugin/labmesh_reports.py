@@ -1,0 +1,58 @@
+"""What the reports of pytest say about a test. Suites and plugins may put any object where pytest has a text."""
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from pytest import TestReport
+
+
+def sections(report: "TestReport") -> "list[tuple[str, str]]":
+    return [(str(name), str(content)) for name, content in report.sections]
+
+
+def reason(report):
+    if isinstance(report.longrepr, tuple) and len(report.longrepr) == 3:
+        text = str(report.longrepr[2])
+        return text[len("Skipped: "):] if text.startswith("Skipped: ") else text
+    return str(report.longrepr)
+
+
+# How verdicts rank: what comes later in a test makes one worse, never better.
+RANKS = ("passed", "xpassed", "skipped", "xfailed", "error", "failed")
+
+
+def verdict_of(report):
+    """What one phase of a test, or a subtest, says about the test, and in which words."""
+    expected = hasattr(report, "wasxfail") and str(report.wasxfail or "expected to fail")
+    if report.failed:
+        at_call = report.when not in ("setup", "teardown")  # pytest-forked has another word where a test ended its process
+        return "failed" if at_call else "error", ("" if at_call else "in %s: %s" % (report.when, getattr(report, "labmesh_of", ""))) + str(report.longrepr)
+    if report.skipped and expected:
+        return "xfailed", expected
+    if report.skipped:
+        return "skipped", reason(report)
+    if report.when == "call" and expected:
+        return "xpassed", expected
+    return "passed", ""
+
+
+def judge(reports):
+    """The verdict on a test, and what to say about it, from the reports of its phases."""
+    verdict, texts, failures = "passed", [], 0
+    for r in reports:
+        v, text = verdict_of(r)
+        if verdict != "error" and RANKS.index(v) > RANKS.index(verdict):
+            verdict = v
+        if text and text not in texts:
+            if v in ("failed", "error"):  # a reason to skip the test says less
+                texts.insert(failures, text)
+                failures += 1
+            else:
+                texts.append(text)
+    if verdict in ("failed", "error"):
+        most, seen = 1200, set()
+        for r in reports:
+            for name, content in sections(r):
+                if content and name not in seen:
+                    seen.add(name)
+                    texts.append("--- %s ---\n%s" % (name, content[-most:]))
+    return verdict, "\n".join(texts)
