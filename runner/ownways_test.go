@@ -60,6 +60,24 @@ def test_b(shared): assert shared
 	}
 }
 
+func TestReportsOfTestsThatRunAtOnceStayApart(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	for _, announced := range []string{"items", "[]"} {
+		countsAsAlone(t, suite.Pytest, map[string]string{"test_a.py": "def test_a(): assert 0\ndef test_b(): pass\n", "conftest.py": `
+from _pytest.runner import runtestprotocol
+def pytest_runtestloop(session):
+    hook, items = session.config.hook, [] if session.config.option.collectonly else session.items
+    announced = ` + announced + `
+    for item in announced: hook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
+    for phase in zip(*[runtestprotocol(item, log=False) for item in items]):
+        for report in phase: hook.pytest_runtest_logreport(report=report)
+    for item in announced: hook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
+    return True
+`})
+	}
+}
+
 func TestEachRunOfATestInALoopCounts(t *testing.T) {
 	t.Parallel()
 	needPytest(t)

@@ -40,7 +40,8 @@ class Plugin:
         self.plan = plan
         self.events = events
         self.stack = helpers.open_stack(plan)
-        self.reports = []
+        self.reports = []  # of the test at hand
+        self.beside, self.unannounced = {}, {}  # and of those that a plugin runs itself, perhaps several at once: with a start, and without
         self.watch = watch
         self.finished = None  # its run, once a try of it has ended
         self.said = False  # whether there was a start or a report of it
@@ -91,7 +92,7 @@ class Plugin:
         if excinfo.type.__name__ == "Interrupted":
             return  # as by --stepwise, between two tests
         # As by pytest.exit(returncode=0); a subtest may have failed before.
-        well = getattr(excinfo.value, "returncode", None) == 0 and not any(report.failed for report in self.reports)
+        well = getattr(excinfo.value, "returncode", None) == 0 and not any(report.failed for some in (self.reports, *self.beside.values()) for report in some)
         self.events.write("interrupted", text=self.helpers.clip(str(excinfo.exconly())), verdict="skipped" if well else "crashed")
 
     # Collection.
@@ -166,11 +167,22 @@ class Plugin:
         self.reports, self.finished, self.said = [], None, False
         self.watch.own = 0
 
+    def at_hand(self, nodeid: str) -> bool:
+        return self.within and (nodeid == self.item.nodeid or nodeid not in self.ids)
+
+    def reports_of(self, nodeid: str) -> "list[TestReport]":
+        if nodeid in self.beside:
+            return self.beside[nodeid]
+        if self.within:
+            return self.reports
+        if self.beside and nodeid not in self.ids:  # the report was given another name
+            return list(self.beside.values())[-1]
+        return self.unannounced.setdefault(nodeid, [])
+
     def run_of(self, nodeid: str) -> dict:
         """How events name the run of a test. One that nobody has collected is a case of its own, and says which it is of: a plugin
         may run a test several times, or make tests as it goes."""
-        at_hand = self.within and (nodeid == self.item.nodeid or nodeid not in self.ids)
-        name = at_hand and self.names.get(id(self.item)) or self.ids.get(nodeid)
+        name = self.at_hand(nodeid) and self.names.get(id(self.item)) or self.ids.get(nodeid)
         if name and not self.times[name]:
             return {"id": name}
         name = name or self.helpers.short_id(self.name_of(nodeid))
@@ -185,9 +197,10 @@ class Plugin:
 
     def pytest_runtest_logstart(self, nodeid, location):
         self.silent.pop(nodeid, None)
-        if not self.within:
-            self.begin()
-        self.finished, self.said = None, True
+        if self.at_hand(nodeid):
+            self.finished, self.said = None, True
+        else:
+            self.beside.setdefault(nodeid, self.unannounced.pop(nodeid, []))
         self.start(nodeid)
 
     def start(self, nodeid: str) -> None:
@@ -196,35 +209,40 @@ class Plugin:
         self.watch.skip()
 
     def pytest_runtest_logreport(self, report):
-        self.said = True
+        reports = self.reports_of(report.nodeid)
+        self.said = self.said or reports is self.reports
         self.watch.lap()
         if report.when == "teardown" and any("already in use" in text or "EADDRINUSE" in text for _, text in sections(report)):
             self.events.write("in use")
         if report.outcome == "rerun":
-            self.reports = [r for r in self.reports if r.failed]  # what this try passed does not count
+            reports[:] = [r for r in reports if r.failed]  # what this try passed does not count
             return
-        self.reports.append(report)
+        reports.append(report)
         if report.failed:
             self.show(report)
+        if report.when == "teardown" and report.nodeid in self.unannounced:  # as of another process
+            self.silent.pop(report.nodeid, None)
+            self.pytest_runtest_logfinish(report.nodeid, None)
 
     def pytest_runtest_logfinish(self, nodeid, location):
         if self.plan.get("timeout"):
             self.helpers.unwatch()
-        self.finished = self.run_of(nodeid)
-        if not self.within:
-            self.end()
+        if self.at_hand(nodeid) and nodeid not in self.beside:
+            self.finished = self.run_of(nodeid)
+        else:
+            self.end(self.run_of(nodeid), self.beside.pop(nodeid, None) or self.unannounced.pop(nodeid, []))
 
-    def end(self):
+    def end(self, run: "dict | None", reports: "list[TestReport]") -> None:
         """A test is over, whichever of its tries was the last."""
-        run, self.finished = self.finished, None
-        if run is None or not self.reports:
+        if run is None or not reports:
             return
-        verdict, text = judge(self.reports)
+        verdict, text = judge(reports)
         if verdict in ("failed", "error") and self.words and self.item:
             text += not_known(self.words.unknown_marks([self.item]))
         name = run.get("of", run["id"])
         self.times[name] += 1
         self.events.write("end", **run, verdict=verdict, seconds=round(self.watch.own, 6), text=self.helpers.clip(self.helpers.with_root(text)))
+        reports[:], self.watch.own = [], 0
         if self.plan.get("fail_fast") and verdict in ("failed", "error") and name not in self.plan.get("quarantine", ()):
             self.config.labmesh_session.shouldstop = "fail fast"
 
@@ -278,7 +296,7 @@ class Plugin:
         if last is not item and (report.failed or hasattr(report, "wasxfail")):
             report.__dict__.pop("wasxfail", None)
             report.outcome = "passed" if known and excuses(last) else "failed"
-        own = judge(self.reports)[0]
+        own = judge(self.beside.get(item.nodeid, self.reports))[0]
         if own not in ("failed", "error") and (known or own != "passed"):
             report.labmesh_of += "this test: %s%s\n" % (own, "; the last to share it: " + self.id_of(last) if known else "")
 
@@ -373,7 +391,7 @@ def hooks(pytest, plugin, needs, cover, machine):
             plugin.within, session.items = False, before
             if not (plugin.said or took.excinfo):
                 plugin.silent[item.nodeid] = True
-            plugin.end()
+            plugin.end(plugin.finished, plugin.reports)
             if plugin.order.over is not item:  # another process took it down
                 plugin.order.look(item)
 
