@@ -168,3 +168,38 @@ func TestLoadTestsGoesOnWithTheDiscovery(t *testing.T) {
 		t.Errorf("a suite for `unittest pk.tests`: %v", got)
 	}
 }
+
+func TestUnittestTakesWhatCanRunTests(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const head = "import unittest\nclass A(unittest.TestCase):\n    def test_a(self): self.fail()\n"
+	for _, rest := range []string{
+		"class S(unittest.TestSuite):\n    def run(self, result): A('test_a')(result)\ndef load_tests(*_): return S()\n",
+		"def load_tests(loader, tests, pattern): return unittest.TestSuite([lambda result: tests(result)])\n",
+		"    def test_b(self): self.x\nclass S(unittest.TestSuite):\n    def _handleClassSetUp(self, test, result): A.x = 1\ndef load_tests(*_): return S([A('test_b')])\n",
+		"    def run(self, result): result.failures += super().run(unittest.TestResult()).failures\n",
+	} {
+		countsAsAlone(t, suite.Unittest, map[string]string{"test_a.py": head + rest})
+	}
+}
+
+func TestUnittestPassesOverNoNameThatWasGiven(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	tree := map[string]string{"test_a.py": `
+import unittest
+class A(unittest.TestCase):
+    def test_a(self): pass
+    def slow(self): self.fail()
+class B(unittest.TestCase):
+    def test_b(self): self.fail()
+def load_tests(loader, *_): return loader.loadTestsFromTestCase(A)
+`}
+	conf := suite.Config{Suite: "s", Framework: suite.Unittest, Paths: ids("test_a.py::A::test_a test_a.py::A::slow test_a.py::A::typo test_a.py::B")}
+	want := map[string]string{"test_a.py::A::test_a": "passed", "test_a.py::A::slow": "failed", "test_a.py::A::typo": "error", "test_a.py::B::test_b": "failed"}
+	for _, opened := range []bool{false, true} {
+		if got := told(t, newBed(t), tree, conf, opened); !maps.Equal(got, want) {
+			t.Errorf("opened %v: %v", opened, got)
+		}
+	}
+}

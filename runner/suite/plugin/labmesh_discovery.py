@@ -7,6 +7,7 @@ import sys
 import traceback
 import unittest
 import weakref
+from collections.abc import Callable, Iterator
 from types import ModuleType
 
 import labmesh_events as helpers
@@ -43,16 +44,38 @@ def walk(path, pattern, strict, packages=True, above=()):
             yield os.path.normpath(at)
 
 
+class Opaque:
+    """What runs tests and does not say which. They count as one."""
+
+    def __init__(self, runs: "Callable[[unittest.TestResult], object]") -> None:
+        self._runs = runs
+
+    def id(self) -> str:
+        return getattr(self._runs, "__name__", type(self._runs).__name__)
+
+    def __call__(self, result: unittest.TestResult) -> None:
+        self._runs(result)
+
+
+def has_own_way(suite: unittest.BaseTestSuite) -> bool:
+    ways = "run", "__call__", "_handleClassSetUp", "_handleModuleFixture", "_tearDownPreviousClass"
+    return any(getattr(type(suite), name, None) is not getattr(unittest.TestSuite, name) for name in ways)
+
+
 def flatten(tests, around=()):
     """Each test, with the suites around it that run their tests in a way of their own."""
     if isinstance(tests, unittest.BaseTestSuite):
-        if type(tests).run is not unittest.TestSuite.run or type(tests).__call__ is not unittest.TestSuite.__call__:
+        within = list(tests)
+        if has_own_way(tests):
+            loader = unittest.defaultTestLoader
+            if not (within or loader.testNamePatterns or type(tests) is loader.suiteClass):  # it may make its tests as it runs
+                yield Opaque(tests), around
             around += (copy.copy(tests),)
             around[-1]._tests = []  # see Entry
-        for test in tests:
+        for test in within:
             yield from flatten(test, around)
     elif tests is not None:
-        yield tests, around
+        yield tests if hasattr(tests, "id") else Opaque(tests), around
 
 
 def unloaded(test: object) -> bool:
@@ -127,25 +150,44 @@ def collect(plan, events, opts):
                 continue
             seen_files.add(file)
             events.write("importing", id=file)
-            found, seen = [], {}
+            found = []
             try:
-                found, package = tests_of(load(file, starts), file, opts.pattern)
+                found = list(chosen(load(file, starts), file, paths, opts.pattern, events))
             except unittest.SkipTest as e:
                 helpers.say_skipped(events, plan.get("share"), file, str(e))
             except KeyboardInterrupt:
                 raise
             except BaseException:
                 events.write("error", id=file, text=helpers.clip(traceback.format_exc()))
-            for test, suites in found:
+            for test, name, suites in found:
+                if id(test) in taken:  # each run of it has a verdict
+                    test = copy.copy(test)
+                taken.add(id(test))
+                yield Entry(test, name, suites)
+
+
+def chosen(module: ModuleType, file: str, paths: "list[str]", pattern: str, events: helpers.Events) -> "Iterator[tuple]":
+    """The tests of a module that the paths name, each with its name and its suites. For a name that is not among them unittest is
+    asked: it also takes a method that does not begin with test, and a class that load_tests leaves out."""
+    found, package = tests_of(module, file, pattern)
+    seen, used, paths = {}, set(), [path for path in paths if named(path.partition("::")[0], file, "")]
+    for test, suites in found:
+        if unloaded(test):
+            events.write("error", id=file, text=helpers.clip(str(test._exception)))
+            continue
+        name = name_of(file, test, seen, package)
+        by = [path for path in paths if named(path, file, name)]
+        if by:
+            used.update(by)
+            yield test, name, suites
+    for path in dict.fromkeys(paths):
+        at, _, node = path.partition("::")
+        if node and os.path.normpath(at) == file and path not in used:
+            for test, suites in flatten(unittest.defaultTestLoader.loadTestsFromName(node.replace("::", "."), module)):
                 if unloaded(test):
-                    events.write("error", id=file, text=helpers.clip(str(getattr(test, "_exception", test))))
-                    continue
-                name = name_of(file, test, seen, package)
-                if any(named(path, file, name) for path in paths):
-                    if id(test) in taken:  # each run of it has a verdict
-                        test = copy.copy(test)
-                    taken.add(id(test))
-                    yield Entry(test, name, suites)
+                    events.write("error", id="%s::%s" % (file, node), text="there is no such test in %s: %s" % (file, test._exception))
+                else:
+                    yield test, name_of(file, test, seen, package), suites
 
 
 def named(path, file, name):

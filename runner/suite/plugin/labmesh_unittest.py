@@ -62,6 +62,7 @@ class Result(unittest.TextTestResult):
         self.quarantine = set(plan.get("quarantine", ()))
         self.open = None  # the newest test, whose class may still have something to tear down
         self.before = 0  # what had gone wrong when it began
+        self.run_before = 0  # and how many had run
         self.watch = Stopwatch(helpers.clock)
         self.tests = []  # the entries of those to run
         self.ended = {}  # name: [verdict, texts, seconds], from when it begins
@@ -79,7 +80,12 @@ class Result(unittest.TextTestResult):
         verdict, texts, seconds = self.ended[name]
         if verdict in ("failed", "error") and self.ran and self.wrong() == self.before:
             verdict, texts = "passed", []  # its own run has taken the failure back, as after another try
-        if verdict == "passed" and not self.ran:
+        if verdict == "passed" and self.wrong() > self.before:  # its own run may have copied that from another result
+            for bad, listed in ("error", self.errors), ("failed", self.failures):
+                for test, why in listed:
+                    if getattr(self.entry_of(test), "name", None) == name:
+                        verdict, texts = bad, [*texts, str(why)]
+        if verdict == "passed" and not self.ran and self.testsRun == self.run_before:
             verdict, texts = "skipped", ["its own run did not run it"]
         text = helpers.clip("\n".join(texts))
         self.events.write("end", id=name, verdict=verdict, seconds=round(seconds, 6), text=text)
@@ -107,7 +113,7 @@ class Result(unittest.TextTestResult):
         self.settle()
         self.ended[name] = ["passed", [], 0.0]
         self.open, self.ran = name, False
-        self.before = self.wrong() - said
+        self.before, self.run_before = self.wrong() - said, self.testsRun
         self.expect(name)
         self.host = self.entry_of(entry.test())
         self.watch.skip()
