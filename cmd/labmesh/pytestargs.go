@@ -42,7 +42,7 @@ const (
 )
 
 var pytestOptions = map[string]pytestOption{
-	"-x": {kind: ours}, "--exitfirst": {kind: ours}, "--maxfail": {kind: ours, value: true}, "--collect-only": {kind: ours}, "--co": {kind: ours},
+	"-x": {kind: ours}, "--exitfirst": {kind: ours}, "--maxfail": {kind: ours, value: true}, "--collect-only": {kind: ours}, "--co": {kind: ours}, "--collectonly": {kind: ours},
 	"--junitxml": {kind: ours, value: true}, "--junit-xml": {kind: ours, value: true}, "--durations": {kind: ours, value: true},
 
 	"-n": {kind: spread, value: true}, "--numprocesses": {kind: spread, value: true}, "--maxprocesses": {kind: spread, value: true}, "--max-worker-restart": {kind: spread, value: true},
@@ -142,6 +142,9 @@ func takeArgs(a *app, f *testFlags, p *testPlan) error {
 			if err := f.takeOption(w); err != nil {
 				return err
 			}
+			if w.name == "-v" || w.name == "--verbose" { // it also has failures show whole values
+				keep = append(keep, "-v")
+			}
 		case spread: // pytest does not get it
 		case located:
 			keep = append(keep, w.name+seam(w.name)+p.FromRoot(w.value))
@@ -235,7 +238,7 @@ func (f *testFlags) takeOption(w word) error {
 		f.maxFail = 1
 	case "--maxfail":
 		return number(&f.maxFail)
-	case "--collect-only", "--co":
+	case "--collect-only", "--collectonly", "--co":
 		f.collectOnly = true
 	case "--durations":
 		if w.value == "0" {

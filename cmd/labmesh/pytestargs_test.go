@@ -23,7 +23,7 @@ func TestArgumentsOfPytest(t *testing.T) {
 		flags func(*testFlags) bool
 	}{
 		"-x":                             {"", func(f *testFlags) bool { return f.failFast }},
-		"-xvs -k x":                      {"-s -k x", func(f *testFlags) bool { return f.failFast && len(f.shown) == 4 }},
+		"-xvs -k x":                      {"-v -s -k x", func(f *testFlags) bool { return f.failFast && len(f.shown) == 4 }},
 		"-rsN -rx":                       {"", func(f *testFlags) bool { return len(f.shown) == 2 }},
 		"--maxfail=3 -q":                 {"-q --maxfail=3", func(f *testFlags) bool { return f.maxFail == 3 && !f.failFast }},
 		"--maxfail 1":                    {"", func(f *testFlags) bool { return f.failFast }},
