@@ -1,6 +1,8 @@
 package junit
 
 import (
+	"cmp"
+	"fmt"
 	"regexp"
 	"strings"
 )
@@ -17,41 +19,119 @@ var (
 	refusal    = regexp.MustCompile(`(?m)\n(?:(?:\S+: error|ERROR): (.+)|([\w.]+Error: .+))$`)
 	rustSays   = regexp.MustCompile(`\Athread '.*' .*panicked at (\S+)\n(.+)`)
 	unparsed   = regexp.MustCompile(`\A\nE +File "(.*)", line (\d+)(?:\n.*)*?\nE +((?:Syntax|Indentation|Tab)Error: .*)`)
+	cutHere    = regexp.MustCompile(`\n\[labmesh: \d+ \w+ left out here\]\n.*`) // with the rest of a line
+	stated     = regexp.MustCompile(`\n\[labmesh: the reason was: (.*)\]\n`)
+	inGroup    = regexp.MustCompile(`(?m)\n +\| ([\w.]+(?:: .*)?)$`)
+	doctest    = regexp.MustCompile(`\nExpected(?: nothing\n|:\n((?: {4}.*\n|\n)+))Got(?: nothing\n|:\n((?: {4}.*\n)+))`)
+	example    = regexp.MustCompile(`(?s)\A--- FAIL: Example\S* \(\S+\)\ngot:\n(.*?)\nwant:\n?(.*)`)
+	race       = regexp.MustCompile(`\nWARNING: DATA RACE\n.*\n(?:  (?:runtime|internal|sync)\b.*\n.*\n)*.*\n +(\S+)`)
+	heading    = regexp.MustCompile(`^(--- (FAIL|SKIP): |in subtest .*:$)`)
 	traceback  = "Traceback (most recent call last):\n"
 	takenDown  = "\nin teardown: "
 )
 
+// Stated is a line from which Reason takes a reason: for a message that has lost its own by a cut.
+func Stated(reason string) string {
+	const most = 500
+	return "[labmesh: the reason was: " + strings.ToValidUTF8(reason[:min(len(reason), most)], "") + "]\n"
+}
+
 // Reason is the line of a failure's message that says what was wrong, as the frameworks write them; "" where there is none.
 func Reason(message string) string {
 	text := strings.ReplaceAll(Text(message).Plain(), "\r", "")
+	if m := stated.FindStringSubmatch(text); m != nil {
+		return m[1]
+	}
 	if at := captured.FindStringIndex("\n" + text); at != nil && strings.TrimSpace(text[:at[0]]) != "" {
 		text = text[:at[0]]
 	}
 	if before, _, more := strings.Cut(text, takenDown); more {
 		text = before // what was wrong first
 	}
-	if said := pytestSays.FindAllStringSubmatch("\n"+text, -1); len(said) > 0 {
-		if m := unparsed.FindStringSubmatch(said[len(said)-1][0]); m != nil {
+	text = goBuilds.ReplaceAllString(cutHere.ReplaceAllString(text, ""), "")
+	for _, read := range []func(string) string{ofPytest, ofGroup, ofTraceback, ofOthers, ofGo} {
+		if reason := read(text); reason != "" {
+			return reason
+		}
+	}
+	return firstLine(text)
+}
+
+func firstLine(text string) string {
+	for line := range strings.Lines(text) {
+		if line = strings.TrimSpace(line); line != "" && !heading.MatchString(line) {
+			return line
+		}
+	}
+	return ""
+}
+
+// whole is the first line of a text, with the next one where it is only a place or the name of an error.
+func whole(text string) string {
+	line, rest, _ := strings.Cut(text, "\n")
+	if line = strings.TrimSpace(line); strings.HasSuffix(line, ":") && !strings.Contains(line, " ") {
+		return strings.TrimSpace(line + " " + firstLine(rest))
+	}
+	return line
+}
+
+func ofPytest(text string) string {
+	if said := pytestSays.FindAllString("\n"+text, -1); len(said) > 0 {
+		last := said[len(said)-1] // of exceptions that led to one another the last ended the test
+		if m := unparsed.FindStringSubmatch(last); m != nil {
 			return m[3] + " (" + m[1] + ":" + m[2] + ")"
 		}
-		if last := strings.TrimSpace(said[len(said)-1][1]); last != "" { // of exceptions that led to one another the last ended the test
-			return last
+		if reason := whole(strings.ReplaceAll(last, "\nE", "\n")[1:]); reason != "" {
+			return reason
 		}
 	}
 	if said := internal.FindAllStringSubmatch("\n"+text, -1); len(said) > 0 {
 		return said[len(said)-1][1] // of pytest itself, or of a plugin
 	}
-	if at := strings.LastIndex(text, traceback); at >= 0 {
-		for line := range strings.Lines(text[at+len(traceback):]) {
-			if line = strings.TrimRight(line, "\n"); line != "" && line[0] != ' ' {
-				return line
-			}
+	return ""
+}
+
+// ofGroup names a group of exceptions and the first that is in it, unless another has followed.
+func ofGroup(text string) string {
+	_, group, is := strings.Cut(text, "+ Exception Group "+traceback)
+	if !is || strings.Contains(group, "\n"+traceback) {
+		return ""
+	}
+	said := inGroup.FindAllStringSubmatch(group, -1)
+	for i, one := range said {
+		if i > 0 && !strings.Contains(one[1], " sub-exception") {
+			return said[0][1] + ": " + one[1]
 		}
 	}
+	return ""
+}
+
+// ofTraceback reads the last traceback. In a message that begins with one, that is the last to which this one led: others are of
+// what failed later, or are quoted.
+func ofTraceback(text string) string {
+	parts := strings.Split(text, traceback)
+	at := len(parts) - 1
+	for i := at - 1; i > 0 && parts[0] == ""; i-- {
+		if !strings.HasSuffix(parts[i], "exception occurred:\n\n") && !strings.HasSuffix(parts[i], "following exception:\n\n") {
+			at = i
+		}
+	}
+	for rest := parts[at]; at > 0 && rest != ""; _, rest, _ = strings.Cut(rest, "\n") {
+		if rest[0] != ' ' && rest[0] != '\n' {
+			return whole(rest)
+		}
+	}
+	return ""
+}
+
+func ofOthers(text string) string {
 	if strings.HasPrefix(text, "pytest could not collect: ") || strings.HasPrefix(text, "pytest ended without running it: ") {
 		if said := refusal.FindAllStringSubmatch(text, -1); len(said) > 0 {
 			return strings.Join(said[len(said)-1][1:], "")
 		}
+	}
+	if m := doctest.FindStringSubmatch(text); m != nil && strings.Contains(text, ": DocTestFailure") {
+		return difference(unindented(m[2]), unindented(m[1]))
 	}
 	if said := rustSays.FindStringSubmatch(text); said != nil {
 		return said[1] + " " + said[2]
@@ -59,17 +139,36 @@ func Reason(message string) string {
 	if said := batsSays.FindStringSubmatch("\n" + text); said != nil {
 		return said[1]
 	}
-	text = goBuilds.ReplaceAllString(text, "")
-	if m := goSays.FindStringSubmatch(text); m != nil {
-		if said := testify.FindStringSubmatch(text); m[2] == "" && said != nil {
-			m[2] = said[1]
-		}
-		return strings.TrimSpace(m[1] + " " + m[2])
-	}
-	for line := range strings.Lines(text) {
-		if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "--- FAIL: ") && !strings.HasPrefix(line, "--- SKIP: ") {
-			return line
-		}
-	}
 	return ""
 }
+
+func ofGo(text string) string {
+	if m := race.FindStringSubmatch(text); m != nil && !strings.HasPrefix(text, "crashed") {
+		return m[1] + ": data race"
+	}
+	if m := example.FindStringSubmatch(text); m != nil {
+		return difference(m[1], m[2])
+	}
+	m := goSays.FindStringSubmatch(text)
+	if m == nil {
+		return ""
+	}
+	if said := testify.FindStringSubmatch(text); m[2] == "" && said != nil {
+		m[2] = said[1]
+	}
+	return strings.TrimSpace(m[1] + " " + cmp.Or(m[2], firstLine(text[len(m[0]):])))
+}
+
+// difference quotes the first line in which the output of an example is not what it should be.
+func difference(got, want string) string {
+	for {
+		var a, b string
+		a, got, _ = strings.Cut(got, "\n")
+		b, want, _ = strings.Cut(want, "\n")
+		if a != b || got == "" && want == "" {
+			return fmt.Sprintf("got %q, want %q", a, b)
+		}
+	}
+}
+
+func unindented(text string) string { return strings.ReplaceAll("\n"+text, "\n    ", "\n")[1:] }

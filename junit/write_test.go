@@ -78,6 +78,18 @@ func TestTheReasonIsTheLineThatSaysWhatWasWrong(t *testing.T) {
 		"thread 'a' (7) panicked at src/lib.rs:2:18:\nno sum\n  left: 1":                                 "src/lib.rs:2:18: no sum",
 		"pytest could not collect: exit code 4\nERROR: usage: x\npytest.main(): error: no\n  rootdir: .": "no",
 
+		"E   AssertionError: \nE   Arrays are not equal\nE   more":                                                 "AssertionError: Arrays are not equal",
+		"a_test.go:9: \n    got 1\n--- FAIL: TestA (0.00s)":                                                        "a_test.go:9: got 1",
+		"--- FAIL: ExampleA (0.00s)\ngot:\na\nb\nwant:\na\nc":                                                      `got "b", want "c"`,
+		"004     >>> 1+1\nExpected:\n    3\nGot nothing\n\na.py:4: DocTestFailure":                                 `got "", want "3"`,
+		"===\nWARNING: DATA RACE\nWrite at 0x1:\n  runtime.mapassign()\n    map.go:1 +0\n  m.F()\n    a.go:5 +0x3": "a.go:5: data race",
+
+		"Traceback (most recent call last):\n  Fi\n[labmesh: 9 characters left out here]\nle a.py\nOSError: x":                   "OSError: x",
+		"Traceback (most recent call last):\n  a\nOSError: first\n\nTraceback (most recent call last):\n  b\nOSError: later":     "OSError: first",
+		"+ Exception Group Traceback (most recent call last):\n  |   a\n  | Group: g (1 sub-exception)\n  +-+\n    | OSError: x": "Group: g (1 sub-exception): OSError: x",
+
+		"Traceback (most recent call last):\n  a\nKeyError\n\nDuring handling of the above exception, another exception occurred:\n\nTraceback (most recent call last):\n  b\nOSError": "OSError",
+
 		"def test():\n>       assert 1 == 2\nE       assert 1 == 2\nE        +  where 1 = f()\n\ntest_a.py:3: AssertionError":                             "assert 1 == 2",
 		"E   KeyError: 'a'\n\nDuring handling of the above exception, another exception occurred:\n\nE   ValueError: bad\nE   more\n\na.py:3: ValueError": "ValueError: bad",
 		">   f()\nE   AssertionError: no\n\na.py:3: AssertionError\nin teardown: x\nE   OSError: gone":                                                    "AssertionError: no",
