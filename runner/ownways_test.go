@@ -203,3 +203,13 @@ def load_tests(loader, *_): return loader.loadTestsFromTestCase(A)
 		}
 	}
 }
+
+func TestAFailureNamesItsSubtest(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const id = "test_a.py::test_a"
+	for _, method := range []string{"_sub_test_description", "sub_test_description"} { // of pytest 9, and of pytest-subtests
+		tree := map[string]string{"test_a.py": "from _pytest.reports import TestReport as Report\nReport." + method + " = lambda _: '(i=1)'\ndef test_a(): assert 0\n"}
+		runChunk(t, tree, suite.Config{Framework: suite.Pytest, Cases: ids(id)}).want(t, id, labmesh.TestFailed, "in subtest (i=1):")
+	}
+}

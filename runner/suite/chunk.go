@@ -310,7 +310,7 @@ func span(s output.Stream, from, to int64) string {
 
 // message is text as it goes with a case.
 func (c *chunk) message(text string) string {
-	return clip(c.dir.fromRoot(text), labmesh.CaseMessageBytesMax)
+	return fit(c.dir.fromRoot(text), c.a.Secrets)
 }
 
 func encode(v any) json.RawMessage {

@@ -23,9 +23,10 @@ import (
 // package::TestName, the package as a directory: ./dir, or . for the root.
 type goChunk struct {
 	*chunk
-	flags goFlags
-	log   goLog
-	alone map[string]bool // tests that ran with others when their program died: the next run of each is by itself
+	flags   goFlags
+	log     goLog
+	sources goSources
+	alone   map[string]bool // tests that ran with others when their program died: the next run of each is by itself
 
 	place      string    // the path by which Go knows the work directory
 	errorsFrom int64     // where in stderr the run at hand begins
@@ -33,7 +34,7 @@ type goChunk struct {
 }
 
 func newGoChunk(c *chunk) *goChunk {
-	return &goChunk{chunk: c, flags: splitArgs(c.conf.Args), log: goLog{out: c.a.Output, skip: c.a.Output.Size(output.Stdout)}, alone: map[string]bool{}}
+	return &goChunk{chunk: c, flags: splitArgs(c.conf.Args), log: goLog{out: c.a.Output, skip: c.a.Output.Size(output.Stdout)}, alone: map[string]bool{}, sources: goSources{}}
 }
 
 func (c *goChunk) run(ctx context.Context) (_ labmesh.Outcome, err error) {

@@ -3,6 +3,7 @@ package suite
 import (
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -170,7 +171,9 @@ func (s *goSession) end(t *goTest, top string, e goEvent) {
 	v := verdict{file: s.dirOf, name: e.Test, seconds: e.Elapsed, log: span(output.Stdout, t.from, s.c.log.at)}
 	v.verdict = map[string]labmesh.TestVerdict{"pass": labmesh.TestPassed, "fail": labmesh.TestFailed, "skip": labmesh.TestSkipped}[e.Action]
 	if k := t.texts[e.Test]; k != nil && e.Action != "pass" {
-		v.message = strings.TrimSpace(k.String())
+		if v.message = strings.TrimSpace(k.String()); !t.panics {
+			v.message = s.c.sources.reasonFirst(filepath.Join(s.c.a.Work(), filepath.FromSlash(s.dirOf)), v.message)
+		}
 	}
 	if e.Action == "fail" && t.panics && e.Test == top {
 		s.panic, v.verdict = true, labmesh.TestCrashed

@@ -4,21 +4,31 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"regexp"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/junit"
+	"github.com/labmesh/labmesh/output"
 )
 
 // clip is text as valid UTF-8 of at most so many bytes: its beginning and its
 // end, with a mark between them where something was left out.
-func clip(text string, most int) string {
+func clip(text string, most int) string { return clipWith(text, "", most) }
+
+// leftOut is the mark where text was cut before.
+var leftOut = regexp.MustCompile(`\n\[labmesh: (\d{1,15}) bytes left out here\]\n`)
+
+// clipWith is clip, with a note after the mark.
+func clipWith(text, note string, most int) string {
 	text = strings.ToValidUTF8(text, "\uFFFD")
 	if len(text) <= most {
 		return text
 	}
 	const mark = "\n[labmesh: %d bytes left out here]\n"
-	room := most - len(mark) - 20
+	room := most - len(mark) - 20 - len(note)
 	if room < 0 {
 		return strings.ToValidUTF8(text[:most], "")
 	}
@@ -30,7 +40,27 @@ func clip(text string, most int) string {
 	for len(tail) > 0 && !utf8.RuneStart(tail[0]) {
 		tail = tail[1:]
 	}
-	return head + fmt.Sprintf(mark, len(text)-len(head)-len(tail)) + tail
+	cut := text[len(head) : len(text)-len(tail)]
+	n := len(cut)
+	if m := leftOut.FindStringSubmatch(cut); m != nil {
+		before, _ := strconv.Atoi(m[1]) // they are digits
+		n += before - len(m[0])
+	}
+	return head + fmt.Sprintf(mark, n) + note + tail
+}
+
+// fit cuts the message of a case to its size, and keeps its reason. Secrets are hidden first: nobody would know half of one.
+func fit(message string, secrets map[string]string) string {
+	const most = labmesh.CaseMessageBytesMax
+	if len(message) <= most {
+		return clip(message, most)
+	}
+	message = output.NewRedactor(secrets).String(message)
+	reason := junit.Reason(message)
+	if short := clip(message, most); junit.Reason(short) == reason {
+		return short
+	}
+	return clipWith(message, junit.Stated(reason), most)
 }
 
 // clipName makes a name fit; one that was too long stays unlike all others.

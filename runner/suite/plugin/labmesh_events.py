@@ -17,7 +17,7 @@ from fcntl import LOCK_EX, LOCK_UN, flock, ioctl
 from functools import wraps
 from types import SimpleNamespace
 
-TEXT_MAX = 3500  # characters of one message
+TEXT_MAX = 40000  # characters of one message; text.go cuts it further, and keeps its reason
 ID_MAX = 8000  # characters of an id that stays as it is
 NAME_MAX = 2048  # bytes of a name, and of parameters, in the ledger
 PLACE = re.compile(r"^((?:\.\./)*)([^\s:/][^\s:]*\.py)(?=:\d+: )", re.MULTILINE)  # in a traceback of pytest
@@ -205,7 +205,7 @@ def clip(text, most=TEXT_MAX):
         return text
     head = most // 3
     tail = most - head - 60
-    return "%s\n[labmesh: %d characters left out here]\n%s" % (text[:head], len(text) - head - tail, text[-tail:])
+    return "%s\n[labmesh: %d bytes left out here]\n%s" % (text[:head], len(text[head:-tail].encode(errors="replace")), text[-tail:])
 
 
 def short_id(name: str) -> str:

@@ -8,6 +8,7 @@ import os
 import re
 import sys
 from collections import Counter
+from contextlib import ExitStack
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 from labmesh_order import Order, tear_down
-from labmesh_reports import judge, reason, sections
+from labmesh_reports import judge, reason, sections, subtest
 
 sys.path.remove(HERE)
 
@@ -93,7 +94,7 @@ class Plugin:
             return  # as by --stepwise, between two tests
         # As by pytest.exit(returncode=0); a subtest may have failed before.
         well = getattr(excinfo.value, "returncode", None) == 0 and not any(report.failed for some in (self.reports, *self.beside.values()) for report in some)
-        self.events.write("interrupted", text=self.helpers.clip(str(excinfo.exconly())), verdict="skipped" if well else "crashed")
+        self.events.write("interrupted", text=self.helpers.clip(str(excinfo.exconly()), 3000), verdict="skipped" if well else "crashed")
 
     # Collection.
 
@@ -320,17 +321,19 @@ class Plugin:
         terminal = self.config.pluginmanager.get_plugin("terminalreporter")
         if terminal is None:
             return
+        capture = self.config.pluginmanager.get_plugin("capturemanager")
         try:
-            writer = terminal._tw
-            writer.line()
-            terminal.write_sep("_", "%s of %s failed" % (report.when, report.nodeid))
-            report.toterminal(writer)
-            for name, content in sections(report):
-                terminal.write_sep("-", name)
-                writer.line(content[-CAPTURE_MAX:].rstrip("\n"))
-            terminal.currentfspath = None
-            writer.flush()
-            self.helpers.until_read(writer._file)
+            with capture.global_and_fixture_disabled() if capture and subtest(report) else ExitStack():  # that fails amid its test
+                writer = terminal._tw
+                writer.line()
+                terminal.write_sep("_", "%s of %s failed" % (subtest(report) or report.when, report.nodeid))
+                report.toterminal(writer)
+                for name, content in sections(report):
+                    terminal.write_sep("-", name)
+                    writer.line(content[-CAPTURE_MAX:].rstrip("\n"))
+                terminal.currentfspath = None
+                writer.flush()
+                self.helpers.until_read(writer._file)
         except Exception as e:  # it is for people; the event matters more
             print("labmesh: this failure could not be printed: %r" % e, file=sys.__stderr__)
 

@@ -9,6 +9,15 @@ def sections(report: "TestReport") -> "list[tuple[str, str]]":
     return [(str(name), str(content)) for name, content in report.sections]
 
 
+def subtest(report: "TestReport") -> str:
+    """Which subtest a report is of, by pytest 9 or pytest-subtests; "" for none."""
+    describe = getattr(report, "_sub_test_description", None) or getattr(report, "sub_test_description", None)
+    try:
+        return "subtest " + describe() if describe else ""
+    except Exception:  # in the repr of a parameter
+        return "a subtest"
+
+
 def reason(report):
     if isinstance(report.longrepr, tuple) and len(report.longrepr) == 3:
         text = str(report.longrepr[2])
@@ -25,7 +34,9 @@ def verdict_of(report):
     expected = hasattr(report, "wasxfail") and str(report.wasxfail or "expected to fail")
     if report.failed:
         at_call = report.when not in ("setup", "teardown")  # pytest-forked has another word where a test ended its process
-        return "failed" if at_call else "error", ("" if at_call else "in %s: %s" % (report.when, getattr(report, "labmesh_of", ""))) + str(report.longrepr)
+        if at_call:
+            return "failed", ("in %s:\n" % subtest(report) if subtest(report) else "") + str(report.longrepr)
+        return "error", "in %s: %s%s" % (report.when, getattr(report, "labmesh_of", ""), report.longrepr)
     if report.skipped and expected:
         return "xfailed", expected
     if report.skipped:
@@ -37,12 +48,13 @@ def verdict_of(report):
 
 def judge(reports):
     """The verdict on a test, and what to say about it, from the reports of its phases."""
-    verdict, texts, failures = "passed", [], 0
+    verdict, texts, failures, said = "passed", [], 0, set()
     for r in reports:
         v, text = verdict_of(r)
         if verdict != "error" and RANKS.index(v) > RANKS.index(verdict):
             verdict = v
-        if text and text not in texts:
+        if text and text not in said:
+            said.add(text)
             if v in ("failed", "error"):  # a reason to skip the test says less
                 texts.insert(failures, text)
                 failures += 1
