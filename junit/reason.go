@@ -26,6 +26,7 @@ var (
 	example    = regexp.MustCompile(`(?s)\A--- FAIL: Example\S* \(\S+\)\ngot:\n(.*?)\nwant:\n?(.*)`)
 	race       = regexp.MustCompile(`\nWARNING: DATA RACE\n.*\n(?:  (?:runtime|internal|sync)\b.*\n.*\n)*.*\n +(\S+)`)
 	heading    = regexp.MustCompile(`^(--- (FAIL|SKIP): |in subtest .*:$)`)
+	googleSays = regexp.MustCompile(`\A(\S+\.c\w*:\d+)\n(.+)`)
 	traceback  = "Traceback (most recent call last):\n"
 	takenDown  = "\nin teardown: "
 )
@@ -135,6 +136,9 @@ func ofOthers(text string) string {
 	}
 	if said := rustSays.FindStringSubmatch(text); said != nil {
 		return said[1] + " " + said[2]
+	}
+	if said := googleSays.FindStringSubmatch(text); said != nil {
+		return said[1] + ": " + said[2]
 	}
 	if said := batsSays.FindStringSubmatch("\n" + text); said != nil {
 		return said[1]

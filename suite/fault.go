@@ -19,7 +19,11 @@ type Fault struct {
 var (
 	pytestAt = regexp.MustCompile(`\n(\S+:\d+): `) // much faster than with ^
 	pythonAt = regexp.MustCompile(`File "[^"]+", line \d+`)
+	anyAt    = regexp.MustCompile(`\.[a-z]+(:|", line |:line )\d+`) // in a stack of any language
 )
+
+// ofCheck is a reason as libraries of checks write it. They have the same first line for unlike faults.
+var ofCheck = regexp.MustCompile(`(?i)assert|\bexpect|^failed$`)
 
 // notImported is the reason where the same is missing for all that import it.
 var notImported = regexp.MustCompile(`^(ModuleNotFound|Import)Error: `)
@@ -62,6 +66,8 @@ func cause(r *Result, reason string) string {
 		return reason + "\n" + message // its stacks say where it was
 	case !r.Verdict.Bad() || notImported.MatchString(reason):
 		return reason
+	case r.Verdict == labmesh.TestFailed && (at == "" || strings.HasPrefix(at, `File "/`) || strings.HasPrefix(at, "\n/")) && ofCheck.MatchString(reason):
+		return reason + "\n" + r.Case.File + strings.Join(anyAt.FindAllString(message, -1), "")
 	case at != "" && !strings.Contains(at, r.Case.File): // what all tests go through may name the one that did
 		own := strings.NewReplacer(r.Case.ID, "", r.Case.Name, "")
 		return chance.ReplaceAllString(own.Replace(reason), "#") + "\n" + at

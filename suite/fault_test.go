@@ -67,6 +67,22 @@ func TestWhatIsWrongOnceIsOneFault(t *testing.T) {
 	}
 }
 
+func TestChecksOfOneLibraryAreFaultsOfTheirOwn(t *testing.T) {
+	t.Parallel()
+	for message, want := range map[string]int{
+		"Error: expect(received).toBe(expected)\n    at Object.toBe (a.js:%d:1)":                    2,
+		"java.lang.AssertionError\n\tat org.junit.Assert.fail(Assert.java:86)\n\tat A.t(A.java:%d)": 2,
+		"Error: connect ECONNREFUSED\n    at open (db.js:1:1)\n    at t (a.js:%d:1)":                1,
+
+		"Traceback (most recent call last):\n  File \"t.py\", line %d\n  File \"/usr/lib/mock.py\", line 9\nAssertionError: expected call not found.": 2,
+	} {
+		results := ended("junit", fmt.Sprintf("t.py::x failed "+message, 3), fmt.Sprintf("t.py::y failed "+message, 3), fmt.Sprintf("t.py::z failed "+message, 7))
+		if got := suite.Faults(results, (*suite.Result).Bad); len(got) != want {
+			t.Errorf("%s, want %d", faults(got), want)
+		}
+	}
+}
+
 func TestJUnitHasTheNamesOfTheFramework(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
