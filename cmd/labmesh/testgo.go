@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"path"
+	"strings"
 )
 
 // packages prints a line for each package, as go test does, with what its tests cover if that was asked.
@@ -14,18 +15,24 @@ func (p *page) packages(imports func(dir string) string, covered *goCovered) {
 	}
 	sums := map[string]*sum{}
 	var order []string
+	of := func(dir string) *sum {
+		if sums[dir] == nil {
+			sums[dir], order = &sum{}, append(order, dir)
+		}
+		return sums[dir]
+	}
 	for i := range p.rep.Results {
 		r := &p.rep.Results[i]
-		s := sums[r.Case.File]
-		if s == nil {
-			s = &sum{}
-			sums[r.Case.File] = s
-			order = append(order, r.Case.File)
-		}
+		s := of(r.Case.File)
 		s.bad = s.bad || r.Bad()
 		s.ran = s.ran || r.Verdict != ""
 		if path.Dir(r.Case.Name) == "." { // it holds the time of those within it
 			s.seconds += r.Last().Seconds
+		}
+	}
+	for _, e := range p.rep.Errors {
+		if strings.HasPrefix(e.File, ".") {
+			of(e.File).bad = true
 		}
 	}
 	seen := map[string]bool{}

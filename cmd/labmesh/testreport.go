@@ -11,7 +11,6 @@ import (
 	"github.com/dustin/go-humanize/english"
 	"golang.org/x/term"
 
-	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/junit"
 	"github.com/labmesh/labmesh/suite"
 	suiterun "github.com/labmesh/labmesh/suite/run"
@@ -111,7 +110,7 @@ func (p *page) details(faults []suite.Fault) {
 		}
 		p.line(p.a.paint(p.a.out, bold, fmt.Sprintf("--- %s%s: %s (%.2fs on %s%s; labmesh logs %s)", printable(first.Case.ID), more, first.Verdict, last.Seconds, printable(where), tries, last.Task)))
 		if text := strings.TrimSpace(last.Message); text != "" {
-			p.line(excerpt(harmless(text), last.Verdict))
+			p.line(excerpt(harmless(text), first.Case.Name, last.Verdict))
 		}
 		p.hint(last.Message)
 	}
@@ -218,21 +217,6 @@ func shortenTo(s string, width int) string {
 		return s
 	}
 	return shorten(s, width)
-}
-
-// stackLines of a crash or a timeout are shown: where it was is at the top.
-const stackLines = 16
-
-// excerpt is the part of a failure's message that says most.
-func excerpt(text string, v labmesh.TestVerdict) string {
-	if v != labmesh.TestCrashed && v != labmesh.TestTimeout {
-		return lastLines(text, failureLines)
-	}
-	lines := strings.Split(text, "\n")
-	if len(lines) <= stackLines {
-		return text
-	}
-	return fmt.Sprintf("%s\n… %d lines more", strings.Join(lines[:stackLines], "\n"), len(lines)-stackLines)
 }
 
 // harmless is text of several lines without what would move a terminal's cursor.

@@ -170,7 +170,8 @@ def chosen(module: ModuleType, file: str, paths: "list[str]", pattern: str, even
     """The tests of a module that the paths name, each with its name and its suites. For a name that is not among them unittest is
     asked: it also takes a method that does not begin with test, and a class that load_tests leaves out."""
     found, package = tests_of(module, file, pattern)
-    seen, used, paths = {}, set(), [path for path in paths if named(path.partition("::")[0], file, "")]
+    seen: dict[str, int] = {}
+    used, paths = set(), [path for path in paths if named(path.partition("::")[0], file, "")]
     for test, suites in found:
         if unloaded(test):
             events.write("error", id=file, text=helpers.clip(str(test._exception)))

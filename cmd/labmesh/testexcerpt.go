@@ -1,0 +1,74 @@
+package main
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/junit"
+)
+
+// Lines of a failure that are shown, besides failureLines.
+const (
+	stackLines   = 16 // of a crash or a timeout: where it was is at the top
+	contextLines = 10 // before a reason or a stack, and of each stream that pytest has captured
+)
+
+var stackBegins = regexp.MustCompile(`\n(goroutine \d+ |(Current thread|Thread) 0x)`)
+
+// excerpt is the part of a test's message that says most: what the test has printed must not push out where it failed.
+func excerpt(text, test string, v labmesh.TestVerdict) string {
+	if v == labmesh.TestCrashed || v == labmesh.TestTimeout {
+		return withOneStack(text, test, v)
+	}
+	const captured = "\n--- Captured "
+	parts := strings.Split(text, captured)
+	if strings.Count(text, "\n") < failureLines {
+		return text
+	}
+	parts[0] = aroundReason(parts[0], junit.Reason(text))
+	for i, part := range parts[1:] {
+		parts[i+1] = firstAndLast(part, contextLines)
+	}
+	return strings.Join(parts, captured)
+}
+
+// aroundReason is the end of a text, or the lines around a reason that is further up and the last one, which may have its place.
+func aroundReason(text, reason string) string {
+	lines, at := strings.Split(text, "\n"), strings.LastIndex(text, reason)
+	end := max(strings.Count(text[:max(at, 0)], "\n")-contextLines, 0) + failureLines
+	if at < 0 || end >= len(lines)-1 {
+		return lastLines(text, failureLines)
+	}
+	return fmt.Sprintf("%s\n… %d lines more\n%s", lastLines(strings.Join(lines[:end], "\n"), failureLines), len(lines)-1-end, lines[len(lines)-1])
+}
+
+// withOneStack keeps the stack of the thread that crashed, or in which a test hangs.
+func withOneStack(text, test string, v labmesh.TestVerdict) string {
+	first := stackBegins.FindStringIndex(text)
+	if first == nil {
+		return firstAndLast(text, failureLines)
+	}
+	function := test[strings.LastIndexByte(test, ':')+1:]
+	stacks := strings.Split(text[first[0]+1:], "\n\n")
+	own := slices.IndexFunc(stacks, func(stack string) bool {
+		return strings.HasPrefix(stack, "Current thread") || v == labmesh.TestTimeout && strings.Contains(stack, function)
+	})
+	lines := strings.Split(stacks[max(own, 0)], "\n")
+	lines = lines[:min(len(lines), stackLines)]
+	if more := strings.Count(text[first[0]:], "\n") - len(lines); more > 0 {
+		lines = append(lines, fmt.Sprintf("… %d lines more", more))
+	}
+	return firstAndLast(text[:first[0]], contextLines) + "\n" + strings.Join(lines, "\n")
+}
+
+// firstAndLast is the first line of a text and so many of its last.
+func firstAndLast(text string, most int) string {
+	first, rest, more := strings.Cut(text, "\n")
+	if !more {
+		return text
+	}
+	return first + "\n" + lastLines(rest, most)
+}

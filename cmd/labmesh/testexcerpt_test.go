@@ -1,0 +1,36 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/suite"
+	suiterun "github.com/labmesh/labmesh/suite/run"
+)
+
+func TestAnExcerptShowsWhereATestFailed(t *testing.T) {
+	t.Parallel()
+	noise, idle := strings.Repeat("noise\n", 90), strings.Repeat("Thread 0x1:\n  in wait\n\n", 30)
+	for text, v := range map[string]labmesh.TestVerdict{
+		"> HERE\nE   assert 0\n--- Captured stdout call ---\n" + noise + "HERE":      labmesh.TestFailed,
+		noise + "> HERE\nE   assert 0\n" + strings.Repeat("E   diff\n", 90) + "HERE": labmesh.TestFailed,
+		"HERE\n" + noise + "panic: x\n\ngoroutine 5 [running]:\nHERE\n" + noise:      labmesh.TestCrashed,
+		"HERE\n" + idle + "Current thread 0x2:\n  HERE":                              labmesh.TestCrashed,
+		"HERE\n" + idle + "Thread 0x2:\n  HERE in test_a":                            labmesh.TestTimeout,
+		"HERE\n" + noise + "HERE":                                                    labmesh.TestTimeout,
+	} {
+		if got := excerpt(text, "A::test_a", v); strings.Count(got, "HERE") != 2 || strings.Count(got, "\n") > failureLines+3 {
+			t.Errorf("%s:\n%s", v, got)
+		}
+	}
+}
+
+func TestAGoPackageThatDoesNotBuildHasItsLine(t *testing.T) {
+	t.Parallel()
+	p := page{a: &app{noColor: true}, rep: &suiterun.Report{}}
+	p.rep.Errors = []suite.CollectError{{File: "./b"}, {Message: "of no package"}}
+	if p.packages(func(dir string) string { return "m" + dir[1:] }, nil); p.String() != "FAIL\tm/b\t0.000s\n" {
+		t.Errorf("%q", p.String())
+	}
+}
