@@ -96,7 +96,7 @@ func (r *Runner) Run(ctx context.Context, a worker.Attempt) labmesh.Outcome {
 		var unread error
 		if rep.LowCoverage, unread = lowCoverage(ctx, mesh, rep.Ran); unread != nil && cfg.Outputs {
 			err = context.Cause(ctx) // one that is stopped now has not passed
-			said.note("labmesh: the mesh does not know whether the tests have covered enough: %v", unread)
+			said.note("labmesh: the mesh does not know whether coverage was required, and reached: %v", unread)
 		}
 	}
 	if cause, message, stopped := worker.Stopped(ctx); stopped && cause == labmesh.CauseWorkerLost {
