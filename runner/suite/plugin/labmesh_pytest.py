@@ -415,7 +415,7 @@ def hooks(pytest, plugin, needs, cover, machine):
 
         @pytest.hookimpl(tryfirst=True)
         def pytest_runtest_setup(self, item: "Item") -> None:
-            if plugin.within and not plugin.said:  # a protocol of the suite's own need not say when a test begins
+            if plugin.within and not plugin.said and plugin.claims.decides():  # a protocol of the suite's own need not say when a test begins
                 plugin.start(item.nodeid)
             if plugin.within:
                 plugin.order.before_setup(item)
