@@ -176,3 +176,10 @@ func difference(got, want string) string {
 }
 
 func unindented(text string) string { return strings.ReplaceAll("\n"+text, "\n    ", "\n")[1:] }
+
+var sharedDown = regexp.MustCompile(takenDown + `(?:fixture \S+ of|tearDown(?:Class|Module) \().*`)
+
+// SharedTearDown is the line of a message which names what tests share and could not be torn down; "" where it has none.
+func SharedTearDown(message string) string {
+	return strings.TrimPrefix(sharedDown.FindString("\n"+message), "\n")
+}

@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,27 +13,27 @@ import (
 // tornDown reports whether a tear-down failed that may be of what was set up for other tests: a retry of this one alone
 // would prove nothing.
 func tornDown(r Run) bool {
-	return r.Verdict == labmesh.TestError && strings.HasPrefix(r.Message, "in teardown") ||
-		strings.Contains(r.Message, "\nin teardown: fixture ") || strings.Contains(r.Message, "\nin teardown: tearDown")
+	return r.Verdict == labmesh.TestError && strings.HasPrefix(r.Message, "in teardown") || junit.SharedTearDown(r.Message) != ""
 }
 
-// sharesWithCounted reports whether a test that is not in quarantine may share with a case what could not be torn down.
-func (v *verdicts) sharesWithCounted(it *item, down string) bool {
-	session := strings.Contains(down, " of the session\n")
+// sharesWithCounted reports whether a test that is not in quarantine may share with a case what could not be torn down after a run of it.
+func (v *verdicts) sharesWithCounted(it *item, run Run) bool {
+	if !run.Verdict.Bad() || junit.SharedTearDown(run.Message) == "" {
+		return false
+	}
+	_, holder, _ := strings.Cut(junit.SharedTearDown(run.Message), " of ")
+	wide := holder != "" && !strings.Contains(holder, path.Base(it.Case.File)) // the session, or a package
 	return slices.ContainsFunc(v.items, func(other *item) bool {
-		return other != it && !other.Case.Quarantined && (session || other.Case.File == it.Case.File)
+		return other != it && !other.Case.Quarantined && (wide || other.Case.File == it.Case.File)
 	})
 }
-
-// shared is how a message begins that says what could not be taken down and was set up for several tests.
-var shared = regexp.MustCompile(`^in teardown: (fixture \S+ of|tearDown(Class|Module) \() ?.*`)
 
 // sharedDown says what else was wrong than the test itself, where each interpreter has that of its own; "" for all others.
 func sharedDown(r Run) string {
 	if r.Verdict != labmesh.TestError {
 		return ""
 	}
-	if what := shared.FindString(r.Message); what != "" {
+	if what := junit.SharedTearDown(r.Message); what != "" && strings.HasPrefix(r.Message, what) {
 		return what + "\n" + junit.Reason(r.Message)
 	}
 	return ""

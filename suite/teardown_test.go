@@ -31,16 +31,18 @@ func TestQuarantineHidesNoErrorOfWhatOthersShare(t *testing.T) {
 	for _, c := range []struct {
 		holder, otherFile string
 		bad               int
-	}{{"the session", "g", 1}, {"f", "", 1}, {"f", "g", 0}} {
-		cases := casesOf("a", "b")
-		cases[0].File, cases[1].Quarantined = cmp.Or(c.otherFile, cases[0].File), true
-		q := suite.New(cases, suite.Options{})
-		q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
-		bad := record("b", labmesh.TestError)
-		bad.Message, bad.Quarantined = "in teardown: fixture db of "+c.holder+"\nE   OSError: gone", true
-		q.Recorded(hand(t, q, start).ID, suite.Source{Task: "t1", Attempt: 1, Worker: "w1"}, 0, []labmesh.TestCase{bad}, start)
-		if n := q.Counts(); n.Bad != c.bad || n.Quarantined != 1-c.bad {
-			t.Errorf("%+v: %+v", c, n)
+	}{{"the session", "g", 1}, {"f.py", "", 1}, {"f.py", "g", 0}, {"a/package", "g", 1}} {
+		for verdict, before := range map[labmesh.TestVerdict]string{labmesh.TestError: "", labmesh.TestFailed: "E   assert 0\n", labmesh.TestCrashed: "crashed\n"} {
+			cases := casesOf("a", "b")
+			cases[0].File, cases[1].Quarantined = cmp.Or(c.otherFile, cases[0].File), true
+			q := suite.New(cases, suite.Options{})
+			q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
+			bad := record("b", verdict)
+			bad.Message, bad.Quarantined = before+"in teardown: fixture db of "+c.holder+"\nE   OSError: gone", true
+			q.Recorded(hand(t, q, start).ID, suite.Source{Task: "t1", Attempt: 1, Worker: "w1"}, 0, []labmesh.TestCase{bad}, start)
+			if n := q.Counts(); n.Bad != c.bad || n.Quarantined != 1-c.bad {
+				t.Errorf("%+v, %s: %+v", c, verdict, n)
+			}
 		}
 	}
 }

@@ -190,16 +190,14 @@ func caseID(tc *labmesh.TestCase) string {
 func (v *verdicts) ran(it *item, run Run, mine bool) (again bool) {
 	v.counts.add(&it.Result, -1)
 	run.Quarantined = v.subtests.quarantined(run, v.opts.Quarantined) || run.Quarantined
-	if down := sharedDown(run); down != "" && v.down[down] {
+	if v.down[sharedDown(run)] {
 		run = ownPart(run) // alone there is one interpreter, and one such error
-	} else if down != "" {
-		if v.sharesWithCounted(it, down) { // the error is theirs too: this test only came last
-			it.Case.Quarantined, run.Quarantined = false, false
-		}
-		v.down[down] = !it.Case.Quarantined && !run.Quarantined // an error that does not count stands for none that does
 	}
-	if notBuilt(run) { // it counts as a file does that could not be collected
+	if notBuilt(run) || v.sharesWithCounted(it, run) { // the error is not this test's alone
 		it.Case.Quarantined, run.Quarantined = false, false
+	}
+	if down := sharedDown(run); down != "" {
+		v.down[down] = !it.Case.Quarantined && !run.Quarantined // an error that does not count stands for none that does
 	}
 	if run.Verdict.Bad() || len(it.Runs) > 0 {
 		v.failures++

@@ -16,7 +16,13 @@ type goSaid struct {
 	builds map[string]*keepEnds // by import path: what the compiler said
 	failed map[string]string    // by import path: why the package failed
 	none   bool                 // the package had no test to run
+	fell   string               // the line that tells of a race before its tests, or a race or a crash after them
 }
+
+const raceLine = "WARNING: DATA RACE\n"
+
+// crashLine is how the runtime, or Go, begins to say that a program has died.
+var crashLine = regexp.MustCompile(`^(panic: |fatal error: |signal: |SIG[A-Z]+: |\*\*\* Test (killed|I/O incomplete))`)
 
 // fail takes the event that a package failed.
 func (s *goSaid) fail(e goEvent) {

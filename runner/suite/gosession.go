@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -126,6 +127,9 @@ func (s *goSession) ofPackage(e goEvent) {
 	case "output":
 		s.said.text.add(e.Output)
 		s.said.none = s.said.none || strings.Contains(e.Output, "no tests to run") || strings.HasSuffix(e.Output, "\t[no test files]\n")
+		if e.Output == raceLine && (s.clean || len(s.order) == 0) || s.clean && crashLine.MatchString(e.Output) {
+			s.said.fell = cmp.Or(s.said.fell, e.Output)
+		}
 		s.clean = s.clean || e.Output == "PASS\n" || e.Output == "FAIL\n"
 	case "fail":
 		s.over = true
@@ -292,6 +296,8 @@ func (s *goSession) conclude(exit process.Exit, err error) (alone []string) {
 	switch {
 	case s.late != "" || s.panic || s.c.halted:
 		return nil // what was under way besides is to run again
+	case len(under) > 0 && s.endedByEarlier(under):
+		return nil // the same
 	case len(under) == 1 || len(under) > 0 && len(s.want) == 1:
 		s.crashed(under[0], exit, err)
 		return nil
@@ -300,8 +306,12 @@ func (s *goSession) conclude(exit process.Exit, err error) (alone []string) {
 	}
 	s.release()
 	why := s.c.explained(s.said.why())
-	if s.ended > 0 && (exit.Code != 0 || exit.Signal != 0) && !s.passed && s.bad == 0 {
-		s.say(verdict{file: s.dirOf, verdict: labmesh.TestError, message: fmt.Sprintf("its tests passed, and then it failed: %s\n%s", ending(exit, err), why)})
+	if s.ended > 0 && (exit.Code != 0 || exit.Signal != 0) && !s.passed && (s.bad == 0 || s.said.fell != "") {
+		what := "its tests passed, and then it failed: " + ending(exit, err)
+		if s.bad > 0 {
+			what = "it also failed outside of its tests: " + strings.TrimSpace(s.said.fell)
+		}
+		s.say(verdict{file: s.dirOf, verdict: labmesh.TestError, message: what + "\n" + why})
 	}
 	s.rest(why, exit)
 	return nil
@@ -360,47 +370,4 @@ func (s *goSession) how(exit process.Exit) string {
 		return "it was ended, as it took too long"
 	}
 	return ending(exit, nil)
-}
-
-// crashed names the test that ended its program.
-func (s *goSession) crashed(top string, exit process.Exit, err error) {
-	t := s.tests[top]
-	text := t.text()
-	rest := s.said.all()
-	v := verdict{file: s.dirOf, name: top, verdict: labmesh.TestCrashed, log: span(output.Stdout, t.from, s.c.log.at),
-		message: fmt.Sprintf("crashed while running %s: %s\n%s", top, goEnding(exit, err, text+"\n"+rest), text+rest)}
-	if strings.Contains(text, "panic: test timed out after ") {
-		v.verdict = labmesh.TestTimeout
-	}
-	if _, ok := s.want[top]; ok {
-		s.finish(t, top, v)
-		return
-	}
-	for name, id := range s.want {
-		v.id, v.name = id, name
-		s.say(v)
-	}
-}
-
-// goCrash is the death of a test program while several tests ran. Unless one of them dies alone too, it is an error of the
-// package: some tests break only side by side, as by concurrent writes to a map.
-type goCrash struct {
-	suspects []string // ids
-	verdict  verdict
-}
-
-// crashedTogether notes that the program died while these tests ran, and returns their ids.
-func (s *goSession) crashedTogether(names []string, exit process.Exit, err error) (ids []string) {
-	var printed strings.Builder
-	for _, name := range names {
-		ids = append(ids, s.want[name])
-		printed.WriteString(s.tests[name].text())
-	}
-	text := printed.String() + s.said.all()
-	v := verdict{file: s.dirOf, verdict: labmesh.TestError,
-		message: fmt.Sprintf("crashed while running %s side by side, and with none of them alone: %s\n%s", strings.Join(names, ", "), goEnding(exit, err, text), text)}
-	if !s.c.clashes(v) {
-		s.c.crashes = append(s.c.crashes, goCrash{ids, v})
-	}
-	return ids
 }

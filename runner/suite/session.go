@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"strings"
@@ -47,6 +46,7 @@ const (
 	kindMissing     = "missing"     // a case that was asked for and is not there
 	kindStart       = "start"       // of a test
 	kindAhead       = "ahead"       // which test comes next
+	kindTearDown    = "tear down"   // of what tests share; without a text, that is over
 	kindEnd         = "end"         // of a test
 	kindInterrupted = "interrupted" // a test ended the session
 	kindWarning     = "warning"     // of the framework or the tests
@@ -72,6 +72,7 @@ type session struct {
 	found found
 
 	running   string
+	down      string    // what tests share and is being torn down
 	ahead     []string  // the case that came next when it last said so; nil before it has
 	since     time.Time // when running was seen
 	from      int64     // where its output begins in the log
@@ -91,7 +92,8 @@ type closing struct {
 	last     *event // the end of that test, until the interpreter has ended
 	done     bool
 	doneAt   time.Time
-	code     int // with which it meant to exit when it was done
+	code     int    // with which it meant to exit when it was done
+	failedBy string // the plugin that has set that code, though tests had failed too
 	exiting  bool
 	lingered bool // it was done, and had to be killed
 }
@@ -179,18 +181,20 @@ func (s *session) line(line []byte) {
 	case kindCollected:
 		s.found.importing, s.ahead = "", e.Ahead
 	case kindStart:
-		s.running, s.since, s.from, s.told = e.ID, time.Time{}, s.seen, false
+		s.running, s.down, s.since, s.from, s.told = e.ID, "", time.Time{}, s.seen, false
 	case kindAhead:
 		if s.waits() {
 			s.since = time.Time{} // that was no test's time
 		}
 		s.ahead = e.Ahead
+	case kindTearDown:
+		s.down = strings.TrimSpace(e.Text)
 	case kindEnd:
 		s.end(e)
 	case kindTimeout:
 		if s.running == e.ID && s.cases[e.ID] {
 			s.late, s.running = e.ID, ""
-			s.say(e.ID, labmesh.TestTimeout, s.c.conf.CaseTimeout, fmt.Sprintf("it ran past its timeout of %g s\n%s", s.c.conf.CaseTimeout, s.stackText()))
+			s.say(e.ID, labmesh.TestTimeout, s.c.conf.CaseTimeout, fmt.Sprintf("it ran past its timeout of %g s\n%s", s.c.conf.CaseTimeout, s.where()))
 		}
 	case kindWarning:
 		if !slices.Contains(s.c.warnings, e.Text) && len(s.c.warnings) < warningsMax {
@@ -203,7 +207,7 @@ func (s *session) line(line []byte) {
 	case kindExiting:
 		s.exiting, s.doneAt = true, time.Time{}
 	case kindDone:
-		s.done, s.code, s.found.importing = true, e.Code, ""
+		s.done, s.code, s.failedBy, s.found.importing = true, e.Code, e.Text, ""
 		s.c.setUp(e.Setups)
 	}
 }
@@ -313,24 +317,12 @@ func (s *session) overdue(now time.Time) bool {
 	return over > stackDelayMax || err == nil && info.Size() > 0
 }
 
-// stackText is what faulthandler wrote, without the frames of the framework.
-func (s *session) stackText() string {
-	f, err := s.c.a.OpenShared(s.plan.Stack, os.O_RDONLY)
-	if err != nil {
-		return ""
+// where says what the test at hand was at. Neither a retry nor its quarantine excuses what went wrong with a fixture of others.
+func (s *session) where() string {
+	if s.down == "" {
+		return s.c.stackText(s.plan.Stack)
 	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, fileBytesMax))
-	if err != nil {
-		return ""
-	}
-	var b strings.Builder
-	for line := range strings.Lines(string(data)) {
-		if !strings.Contains(line, "/_pytest/") && !strings.Contains(line, "/pluggy/") && !strings.Contains(line, "/"+ownDir+"/") {
-			b.WriteString(line)
-		}
-	}
-	return tail(strings.TrimSpace(b.String()), 3000)
+	return "in teardown: " + s.down + "\n" + s.c.stackText(s.plan.Stack)
 }
 
 // diskFull is why an interpreter that did not come to its end could not say so:
@@ -364,7 +356,7 @@ func (s *session) conclude(exit process.Exit, err error) (more bool) {
 	case crashed && s.well && exit.Code == 0 && exit.Signal == 0:
 		s.say(s.running, labmesh.TestSkipped, 0, how)
 	case crashed:
-		s.say(s.running, labmesh.TestCrashed, 0, fmt.Sprintf("crashed while running %s: %s\n%s", s.running, how, s.stackText()))
+		s.say(s.running, labmesh.TestCrashed, 0, fmt.Sprintf("crashed while running %s: %s\n%s", s.running, how, s.where()))
 	}
 	s.from = -1 // what follows has no output of its own
 	if s.fellOverOthers() {
@@ -395,6 +387,8 @@ func (s *session) conclude(exit process.Exit, err error) (more bool) {
 		explained := exit.Code == testsFailed && (s.c.badCases() > s.bad || len(s.found.broken) > 0)
 		if died && !explained {
 			s.failedOutside("after the last of its tests it failed", how)
+		} else if died && s.failedBy != "" {
+			s.failedOutside("after the last of its tests it failed", "the exit status was set by "+s.failedBy)
 		}
 		return false // it ended early because it was told to, as by -x
 	}
@@ -414,11 +408,14 @@ func (s *session) fellOverOthers() bool {
 
 // fellImporting says that a file ended the interpreter, and what was heard of it last.
 func (s *session) fellImporting(how string) string {
-	return fmt.Sprintf("crashed while importing %s: %s\n%s", s.found.importing, how, strings.TrimSpace(s.stackText()+"\n"+s.c.lastWords()))
+	return fmt.Sprintf("crashed while importing %s: %s\n%s", s.found.importing, how, strings.TrimSpace(s.c.stackText(s.plan.Stack)+"\n"+s.c.lastWords()))
 }
 
 // failedOutside records what went wrong with the interpreter while no test ran.
 func (s *session) failedOutside(when, how string) {
+	if s.c.badCases() > 0 {
+		how += "\n--- the end of its output ---" // the reason of a test in there is not this one's
+	}
 	s.c.record(verdict{file: string(s.c.conf.Framework), verdict: labmesh.TestError, message: fmt.Sprintf("%s: %s\n%s", when, how, s.c.lastWords())})
 }
 

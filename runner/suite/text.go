@@ -49,18 +49,23 @@ func clipWith(text, note string, most int) string {
 	return head + fmt.Sprintf(mark, n) + note + tail
 }
 
-// fit cuts the message of a case to its size, and keeps its reason. Secrets are hidden first: nobody would know half of one.
+// fit cuts the message of a case to its size, and keeps its reason and what could not be torn down: verdicts go by that.
+// Secrets are hidden first: nobody would know half of one.
 func fit(message string, secrets map[string]string) string {
 	const most = labmesh.CaseMessageBytesMax
 	if len(message) <= most {
 		return clip(message, most)
 	}
 	message = output.NewRedactor(secrets).String(message)
-	reason := junit.Reason(message)
-	if short := clip(message, most); junit.Reason(short) == reason {
+	reason, down := junit.Reason(message), junit.SharedTearDown(message)
+	if short := clip(message, most); junit.Reason(short) == reason && junit.SharedTearDown(short) == down {
 		return short
 	}
-	return clipWith(message, junit.Stated(reason), most)
+	note := junit.Stated(reason)
+	if !strings.HasPrefix(message, down) {
+		note += clipName(down) + "\n"
+	}
+	return clipWith(message, note, most)
 }
 
 // clipName makes a name fit; one that was too long stays unlike all others.

@@ -21,6 +21,7 @@ TEXT_MAX = 40000  # characters of one message; text.go cuts it further, and keep
 ID_MAX = 8000  # characters of an id that stays as it is
 NAME_MAX = 2048  # bytes of a name, and of parameters, in the ledger
 PLACE = re.compile(r"^((?:\.\./)*)([^\s:/][^\s:]*\.py)(?=:\d+: )", re.MULTILINE)  # in a traceback of pytest
+TORN_DOWN = re.compile(r"\n(in teardown: (?:fixture |tearDown).{0,2000}\n)")  # suite/teardown.go goes by such a line
 SURROGATE = re.compile("[\ud800-\udfff]")
 
 # Tests may replace these in their modules, and this code runs while their fixtures are up.
@@ -205,7 +206,9 @@ def clip(text, most=TEXT_MAX):
         return text
     head = most // 3
     tail = most - head - 60
-    return "%s\n[labmesh: %d bytes left out here]\n%s" % (text[:head], len(text[head:-tail].encode(errors="replace")), text[-tail:])
+    down = TORN_DOWN.search(text)
+    kept = down[1] if down and head < down.end() and down.start() < len(text) - tail else ""
+    return "%s\n[labmesh: %d bytes left out here]\n%s%s" % (text[:head], len(text[head:-tail].encode(errors="replace")), kept, text[-tail:])
 
 
 def short_id(name: str) -> str:

@@ -13,10 +13,9 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
-    from types import ModuleType, TracebackType
+    from types import ModuleType
 
     from _pytest.fixtures import FixtureDef, FixtureRequest
-    from _pytest.nodes import Node
     from pytest import Config, Item, Parser, Session, TestReport
 
     from labmesh_events import Events
@@ -26,6 +25,8 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 from labmesh_order import Order, tear_down
 from labmesh_reports import judge, reason, sections, subtest
+from labmesh_shared import excuses, fixture_line, shared_by, stints, takes_down
+from labmesh_status import Status
 
 sys.path.remove(HERE)
 
@@ -63,7 +64,7 @@ class Plugin:
         self.want = None
         if not plan.get("collect") and not self.share:
             self.want = set(plan["cases"])
-        self.config, self.words = None, None
+        self.config, self.words, self.status = None, None, Status()
 
     # The session.
 
@@ -262,8 +263,13 @@ class Plugin:
         def down() -> None:
             after = self.successor.get(self.item)
             self.watch.enter(holder, (id(fixture), "down"), fixture.scope != "session" and (after is None or node not in after.listchain()))
+            self.events.write("tear down", text=fixture_line(fixture, request))
 
-        fixture.addfinalizer(self.watch.leave)  # the last is called first
+        def gone() -> None:
+            self.watch.leave()
+            self.events.write("tear down")
+
+        fixture.addfinalizer(gone)  # the last is called first
         self.watch.enter(holder, (id(fixture), "up"), counts)
         yield
         self.watch.leave()
@@ -284,9 +290,11 @@ class Plugin:
 
     def torn_down(self, item: "Item", report: "TestReport", error: BaseException) -> None:
         """Has the report of a tear-down that failed say whose error it is, where tests share the fixture. suite/teardown.go reads that."""
-        report.labmesh_of, holder = shared_by(item, error)
+        line, holder = shared_by(item, error)
         if holder is None:
+            report.labmesh_also = line and "\nin teardown: " + line
             return
+        report.labmesh_of = line
         self.stints = self.stints or stints(self.order.all)
         if self.stints.get((item, holder), 1) > 1:  # pytest alone sets it up as often, and has an error each time
             report.labmesh_of = "%s, time %d\n" % (report.labmesh_of.rstrip("\n"), self.stints[item, holder])
@@ -374,6 +382,7 @@ def hooks(pytest, plugin, needs, cover, machine):
 
         @pytest.hookimpl(tryfirst=True)
         def pytest_sessionfinish(self, session: "Session") -> None:
+            plugin.status.watch(session)
             if self.asked:
                 cover.say_asked(session.config.pluginmanager.get_plugin("_cov"), self.asked, plugin.plan["coverage"])
 
@@ -445,58 +454,6 @@ def hooks(pytest, plugin, needs, cover, machine):
             plugin.collected(session)
 
     return Wrapped()
-
-
-def shared_by(item: "Item", error: BaseException) -> "tuple[str, Node | None]":
-    """Which fixture could not be torn down, in a line, where tests share it, and the node that holds it. Each interpreter has one of its own.
-    Of several the one that the fewest share."""
-    if type(error).__name__ in ("ExceptionGroup", "BaseExceptionGroup"):
-        found = [shared_by(item, one) for one in error.exceptions]
-        if not any(holder is None for _, holder in found):
-            return max(found, key=lambda one: len(one[1].listchain()))
-    at = error.__traceback__
-    while at is not None:
-        fixture, request = at.tb_frame.f_locals.get("self"), at.tb_frame.f_locals.get("request")
-        if type(fixture).__name__ == "FixtureDef" and fixture.scope != "function":
-            holder = getattr(request, "node", None)
-            if holder in item.listchain()[:-1]:  # else its scope is a class, and the test is in none
-                which = "[%d]" % request.param_index if hasattr(request, "param") else ""
-                return "fixture %s%s of %s\n" % (fixture.argname, which, "the session" if holder is item.session else holder.nodeid), holder
-        at = at.tb_next
-    return "", None
-
-
-def stints(items: "list[Item]") -> "dict[tuple[Item, Node], int]":
-    """For each test and each node that holds it, which time the suite has come to that node: tests of others may be in between."""
-    found, times, before = {}, {}, []
-    for item in items:
-        chain = item.listchain()[:-1]
-        for node in chain:
-            found[item, node] = times[node] = times.get(node, 0) + (node not in before)
-        before = chain
-    return found
-
-
-def excuses(item: "Item") -> bool:
-    """Whether the marks of a test have pytest expect any error of it."""
-    try:
-        from _pytest.skipping import evaluate_skip_marks, evaluate_xfail_marks
-
-        expected = not item.config.option.runxfail and not evaluate_skip_marks(item) and evaluate_xfail_marks(item)
-    except (KeyboardInterrupt, SystemExit):
-        raise
-    except BaseException:  # a condition that is wrong, which is for that test to say
-        return False
-    return bool(expected) and expected.raises is None
-
-
-def takes_down(at: "TracebackType | None") -> bool:
-    """Whether an error is in the tear-down of a fixture. One with parameters has that in the set-up of the test that needs the next."""
-    while at is not None:
-        if at.tb_frame.f_code.co_name == "finish" and type(at.tb_frame.f_locals.get("self")).__name__ == "FixtureDef":
-            return True
-        at = at.tb_next
-    return False
 
 
 def settle_names(items, plugin, File):
@@ -660,19 +617,20 @@ def main():
     if plan.get("collect"):
         args += ["--collect-only", "-qq"]
     args += paths + given  # in this order: an option such as --cov would take a path for its value
-    code, watch = 0, Stopwatch(helpers.clock)
+    code, failed_by, watch = 0, "", Stopwatch(helpers.clock)
     if paths:
         plugin = Plugin(pytest, helpers, plan, events, watch)
         sys.argv[:] = as_typed(paths, given)
         access = os.access  # tests may leave mocks behind
         code = int(pytest.main(args, plugins=[plugin, hooks(pytest, plugin, needs, cover, machine)]))
+        failed_by = plugin.status.set_by
         if code == NO_TESTS and not plan.get("collect") and plugin.order.over is None:
             code = 0  # all that it was to run skipped itself, or others run it
         for nodeid in plugin.silent:
             events.write("end", id=plugin.ids.get(nodeid, nodeid), verdict="skipped", seconds=0, text="a plugin, or a conftest.py, had it not run")
         if access(plan["coverage"], os.F_OK):
             cover.free_of_place(plan["coverage"])
-    events.write("done", code=code, setups=watch.setups())
+    events.write("done", code=code, text=failed_by, setups=watch.setups())
     leave(events, code)
 
 

@@ -36,7 +36,7 @@ def verdict_of(report):
         at_call = report.when not in ("setup", "teardown")  # pytest-forked has another word where a test ended its process
         if at_call:
             return "failed", ("in %s:\n" % subtest(report) if subtest(report) else "") + str(report.longrepr)
-        return "error", "in %s: %s%s" % (report.when, getattr(report, "labmesh_of", ""), report.longrepr)
+        return "error", "in %s: %s%s%s" % (report.when, getattr(report, "labmesh_of", ""), report.longrepr, getattr(report, "labmesh_also", ""))
     if report.skipped and expected:
         return "xfailed", expected
     if report.skipped:

@@ -316,6 +316,16 @@ class Suite(unittest.TestSuite):
         finally:
             self.result.watch.leave()
 
+    @contextlib.contextmanager
+    def tears_down(self, scope: str, what: "str | None") -> "Iterator[None]":
+        """Says what is torn down, if anything: a crash in there is not the last test's alone."""
+        if what:
+            self.result.events.write("tear down", text=what)
+        with self.timed(self._last, scope, "down"):
+            yield
+        if what:
+            self.result.events.write("tear down")
+
     def _handleModuleFixture(self, test: unittest.TestCase, result: Result) -> None:
         with self.timed(self._next, "module", "up"):
             super()._handleModuleFixture(test, result)
@@ -326,7 +336,8 @@ class Suite(unittest.TestSuite):
         self._last = self._next
 
     def _tearDownPreviousClass(self, test, result):
-        with self.timed(self._last, "class", "down"):
+        before = result._previousTestClass
+        with self.tears_down("class", None if before in (None, type(test)) else "tearDownClass (%s)" % unittest.util.strclass(before)):
             super()._tearDownPreviousClass(test, result)
         self._next = result.entry_of(test)
         if test is not None and self._get_previous_module(result) == type(test).__module__:
@@ -334,7 +345,8 @@ class Suite(unittest.TestSuite):
             result.begin(self._next)
 
     def _handleModuleTearDown(self, result):
-        with self.timed(self._last, "module", "down"):
+        before = self._get_previous_module(result)
+        with self.tears_down("module", before and "tearDownModule (%s)" % before):
             super()._handleModuleTearDown(result)
         result.settle()
         if self._next is not None:

@@ -1,0 +1,77 @@
+package suite
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/output"
+	"github.com/labmesh/labmesh/process"
+)
+
+// crashed names the test that ended its program.
+func (s *goSession) crashed(top string, exit process.Exit, err error) {
+	t := s.tests[top]
+	text := t.text()
+	rest := s.said.all()
+	v := verdict{file: s.dirOf, name: top, verdict: labmesh.TestCrashed, log: span(output.Stdout, t.from, s.c.log.at),
+		message: fmt.Sprintf("crashed while running %s: %s\n%s", top, goEnding(exit, err, text+"\n"+rest), text+rest)}
+	if strings.Contains(text, "panic: test timed out after ") {
+		v.verdict = labmesh.TestTimeout
+	}
+	if _, ok := s.want[top]; ok {
+		s.finish(t, top, v)
+		return
+	}
+	for name, id := range s.want {
+		v.id, v.name = id, name
+		s.say(v)
+	}
+}
+
+// goCrash is the death of a test program while several tests ran. Unless one of them dies alone too, it is an error of the
+// package: some tests break only side by side, as by concurrent writes to a map.
+type goCrash struct {
+	suspects []string // ids
+	verdict  verdict
+}
+
+// crashedTogether notes that the program died while these tests ran, and returns their ids.
+func (s *goSession) crashedTogether(names []string, exit process.Exit, err error) (ids []string) {
+	for _, name := range names {
+		ids = append(ids, s.want[name])
+	}
+	text := s.printedBy(names)
+	v := verdict{file: s.dirOf, verdict: labmesh.TestError,
+		message: fmt.Sprintf("crashed while running %s side by side, and with none of them alone: %s\n%s", strings.Join(names, ", "), goEnding(exit, err, text), text)}
+	if !s.c.clashes(v) {
+		s.c.crashes = append(s.c.crashes, goCrash{ids, v})
+	}
+	return ids
+}
+
+// tooLate is the panic of a goroutine that uses a test which has ended.
+var tooLate = regexp.MustCompile(`(?m)^panic: \w+ in goroutine after ([^\s/]+)\S* has completed.*`)
+
+// endedByEarlier reports whether the program died of a test that had ended before these, and makes that an error of the package.
+// A retry of the tests that it met would pass.
+func (s *goSession) endedByEarlier(names []string) bool {
+	text := s.printedBy(names)
+	m := tooLate.FindStringSubmatch(text)
+	if m == nil || s.tests[m[1]] != nil || s.want[m[1]] == "" || !slices.Contains(s.order, m[1]) {
+		return false
+	}
+	s.say(verdict{file: s.dirOf, verdict: labmesh.TestError, pardoned: s.c.quarantine[s.want[m[1]]], message: text[strings.Index(text, m[0]):]})
+	return true
+}
+
+// printedBy is the output of tests that have not ended, and what belongs to none.
+func (s *goSession) printedBy(names []string) string {
+	var printed strings.Builder
+	for _, name := range names {
+		printed.WriteString(s.tests[name].text())
+	}
+	return printed.String() + s.said.all()
+}

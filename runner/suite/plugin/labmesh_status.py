@@ -1,0 +1,26 @@
+"""Notices a plugin that fails a session in which tests have failed too: these may be flaky, and the exit code is the same."""
+import sys
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from pytest import Session
+
+
+class Status:
+    """Stands for exitstatus in the class of a session, and sees who sets it. It has no __get__: the value stays in the session."""
+
+    def __init__(self) -> None:
+        self.set_by = ""  # the function that has failed the session for a reason of its own
+
+    def watch(self, session: "Session") -> None:
+        if session.exitstatus == 1:
+            kind = type(session)
+            session.__class__ = type(kind)(kind.__name__, (kind,), {"exitstatus": self})  # type: ignore[misc]
+
+    def __set__(self, session: "Session", status: int) -> None:
+        vars(session)["exitstatus"] = status
+        code = sys._getframe(1).f_code
+        anew = type(status) is int and "int" not in code.co_names or "TESTS_FAILED" in code.co_names  # else it hands on what it got
+        by_tests = "testsfailed" in code.co_names or "failed" in code.co_consts
+        if status == 1 and anew and not by_tests:
+            self.set_by = "pytest.exit" if code.co_name == "wrap_session" else "%s in %s" % (code.co_name, code.co_filename)
