@@ -61,7 +61,10 @@ type target struct {
 func Find(ask Ask) (p Suite, err error) {
 	targets := make([]target, len(ask.Words))
 	for i, w := range ask.Words {
-		if targets[i], err = parseTarget(w); err != nil {
+		if targets[i], err = parseTarget(w); err != nil && len(ask.Command) == 0 {
+			targets[i], err = parseTarget(undotted(w))
+		}
+		if err != nil {
 			return p, err
 		}
 	}
@@ -123,6 +126,24 @@ func parseTarget(word string) (t target, err error) {
 	}
 	t.dir = info.IsDir()
 	return t, nil
+}
+
+// undotted is the path for a name as unittest takes and prints it, such as tests.test_a.Class.test_b. Any other word stays.
+func undotted(word string) string {
+	names := strings.Split(word, ".")
+	if strings.ContainsAny(word, "/:") || slices.Contains(names, "") || names[len(names)-1] == "py" {
+		return word
+	}
+	for n := len(names); n > 0; n-- {
+		at := filepath.Join(names[:n]...)
+		if _, err := os.Stat(at + ".py"); err == nil {
+			return strings.Join(append([]string{at + ".py"}, names[n:]...), "::")
+		}
+	}
+	if at := filepath.Join(names...); isDir(at) {
+		return at
+	}
+	return word
 }
 
 // address writes the targets as the framework takes them, from the root.
