@@ -96,3 +96,14 @@ func TestAGoPackageMayFailBesideAFailedTest(t *testing.T) {
 		})
 	}
 }
+
+func TestACommandMayCrashInAShellBesideAFailedTest(t *testing.T) {
+	t.Parallel()
+	for end, crashes := range map[string]bool{"exit 2": false, "sh -c 'kill -9 $$'; exit $?": true} {
+		got := runChunk(t, map[string]string{"a.sh": `echo '<testsuite><testcase name="q"><failure/></testcase></testsuite>' >"$1"; ` + end},
+			suite.Config{Framework: suite.Command, Command: ids("sh {file} {junit}"), Files: ids("a.sh")})
+		if got.want(t, "a.sh::q", labmesh.TestFailed, ""); (got.cases["a.sh::sh"].Verdict == labmesh.TestCrashed) != crashes {
+			t.Errorf("%s: %+v", end, got.cases)
+		}
+	}
+}

@@ -213,3 +213,18 @@ func TestAFailureNamesItsSubtest(t *testing.T) {
 		runChunk(t, tree, suite.Config{Framework: suite.Pytest, Cases: ids(id)}).want(t, id, labmesh.TestFailed, "in subtest (i=1):")
 	}
 }
+
+func TestAModuleMayGiveUnittestItsOwnResultClass(t *testing.T) {
+	t.Parallel()
+	got := runChunk(t, map[string]string{"test_a.py": `
+import unittest
+class Strict(unittest.TextTestResult):
+    def addSkip(self, test, reason): self.addFailure(test, (AssertionError, AssertionError("no skips"), None))
+unittest.TextTestRunner.resultclass = Strict
+class T(unittest.TestCase):
+    def test_a(self): self.skipTest("later")
+    def test_b(self): pass
+`}, suite.Config{Framework: suite.Unittest, Cases: ids("test_a.py::T::test_a test_a.py::T::test_b")})
+	got.want(t, "test_a.py::T::test_a", labmesh.TestFailed, "no skips")
+	got.want(t, "test_a.py::T::test_b", labmesh.TestPassed, "")
+}

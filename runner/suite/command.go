@@ -275,6 +275,9 @@ func (c *commandRun) fileOf(t junit.Result) string {
 	return cmp.Or(t.Class, c.dir.fromRoot(t.Suite))
 }
 
+// crashCodes are what a shell ends with whose program died of SIGILL, SIGABRT, SIGBUS, SIGFPE, SIGKILL or SIGSEGV.
+var crashCodes = []int{132, 134, 135, 136, 137, 139}
+
 // judge adds what the test cases do not say: that the program crashed, or
 // failed without a bad case, or that there is no whole report.
 func (c *commandRun) judge(exit process.Exit, seen map[string]bool, err error) {
@@ -292,6 +295,8 @@ func (c *commandRun) judge(exit process.Exit, seen map[string]bool, err error) {
 		v.message = fmt.Sprintf("the JUnit report of %s cannot be read whole: %v\nit ended with %s; its last words:\n%s", c.name, err, how, c.lastWords())
 	case exit.Code != 0 && c.badCases() == c.bad:
 		v.message = fmt.Sprintf("%s ended with %s, but its report has no bad test case; its last words:\n%s", c.name, how, c.lastWords())
+	case slices.Contains(crashCodes, exit.Code) && exit.Code != (c.badCases()-c.bad)%256: // Mocha ends with the number of its failures
+		v.verdict, v.message = labmesh.TestCrashed, fmt.Sprintf("%s ended with %s, as after a crash; its last words:\n%s", c.name, how, c.lastWords())
 	default:
 		return
 	}

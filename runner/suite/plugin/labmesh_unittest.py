@@ -228,6 +228,14 @@ class Result(unittest.TextTestResult):
             self.say(test, "failed" if failed else "error", "%s\n%s" % (subtest._subDescription(), self._exc_info_to_string(err, test)))
 
 
+def result_class() -> "type[Result]":
+    """Result, on top of the class that a module has given to the runner of unittest: that may fail what leaks, or is skipped."""
+    own = unittest.TextTestRunner.resultclass
+    if isinstance(own, type) and issubclass(own, unittest.TestResult) and own not in Result.__mro__:
+        return type("Result", (Result, own), {})
+    return Result
+
+
 TOGETHER_MAX = 1000  # tests that a suite runs in a way of its own at once: nobody else takes them over
 
 
@@ -396,7 +404,7 @@ def main():
         for name in plan.get("cases", ()):
             if name not in have:
                 events.write("missing", id=name)
-        result = Result(events, plan, every, opts)
+        result = result_class()(events, plan, every, opts)
         events.write("collected")
         result.tests = tests
         try:
