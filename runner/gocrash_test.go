@@ -43,3 +43,20 @@ func TestA(t *testing.T)    { os.Stdout, _ = os.Create(os.DevNull) }
 	c.want(t, "./both::", labmesh.TestError, "panic: side by side")
 	c.want(t, "./mute::", labmesh.TestError, "and then it failed")
 }
+
+func TestTheSubtestThatHangsOrExitsIsNamed(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	got := runChunk(t, map[string]string{"go.mod": "module m\n", "a_test.go": `package m
+import ("os"; "testing"; "time")
+func with(t *testing.T, f func(*testing.T)) {
+	t.Run("ends", func(*testing.T) {})
+	t.Run("waits", (*testing.T).Parallel)
+	t.Run("outer", func(t *testing.T) { t.Run("inner", f) })
+}
+func TestHangs(t *testing.T) { with(t, func(*testing.T) { time.Sleep(time.Hour) }) }
+func TestExits(t *testing.T) { with(t, func(*testing.T) { os.Exit(3) }) }
+`}, suite.Config{Framework: suite.Go, Cases: ids(".::TestHangs .::TestExits"), CaseTimeout: 3})
+	got.want(t, ".::TestHangs", labmesh.TestTimeout, ", in TestHangs/outer/inner\n")
+	got.want(t, ".::TestExits", labmesh.TestCrashed, ", in TestExits/outer/inner\n")
+}

@@ -34,10 +34,11 @@ type goTest struct {
 	paused bool
 	from   int64 // where its output begins in the log
 	texts  map[string]*keepEnds
-	failed string    // the test or subtest whose failure was said last
-	panics bool      // its program panicked in it
-	subs   []verdict // of its subtests
-	forked time.Time // when its first parallel subtest went on
+	failed string          // the test or subtest whose failure was said last
+	panics bool            // its program panicked in it
+	subs   []verdict       // of its subtests
+	open   map[string]bool // subtests that run now
+	forked time.Time       // when its first parallel subtest went on
 }
 
 // goSession is what is known of one run of `go test`.
@@ -107,7 +108,7 @@ func (s *goSession) event(e goEvent) {
 			s.c.startTook(s.dirOf, e.Time.Sub(s.began))
 		}
 		s.built = true
-		s.tests[top] = &goTest{from: s.c.log.at, texts: map[string]*keepEnds{}}
+		s.tests[top] = &goTest{from: s.c.log.at, texts: map[string]*keepEnds{}, open: map[string]bool{}}
 		s.order = append(s.order, top)
 	case s.late != "":
 	case s.tests[top] != nil:
@@ -143,6 +144,9 @@ func (s *goSession) ofPackage(e goEvent) {
 
 // ofTest takes an event of a test or of a subtest of it.
 func (s *goSession) ofTest(t *goTest, top string, e goEvent) {
+	if e.Test != top {
+		t.follow(e)
+	}
 	switch e.Action {
 	case "pause":
 		if e.Test == top {
@@ -200,6 +204,31 @@ func (s *goSession) end(t *goTest, top string, e goEvent) {
 	}
 	v.seconds = t.took(e)
 	s.finish(t, top, v)
+}
+
+// follow takes an event of a subtest.
+func (t *goTest) follow(e goEvent) {
+	switch e.Action {
+	case "run", "cont":
+		t.open[e.Test] = true
+	case "pause", "pass", "fail", "skip":
+		delete(t.open, e.Test)
+	}
+}
+
+// within names the innermost subtests that run, for the end of a sentence; "" where none do, or too many to tell anything.
+func (t *goTest) within() string {
+	const most = 4
+	inner := maps.Clone(t.open)
+	for name := range t.open {
+		for at := strings.LastIndexByte(name, '/'); at >= 0; at = strings.LastIndexByte(name[:at], '/') {
+			delete(inner, name[:at])
+		}
+	}
+	if len(inner) == 0 || len(inner) > most {
+		return ""
+	}
+	return ", in " + strings.Join(slices.Sorted(maps.Keys(inner)), " or ")
 }
 
 // took is how long a test took that ends with e. Go's own time for it leaves out its parallel subtests, which wait for it to return.
