@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -59,6 +60,8 @@ func Read(r io.Reader, f func(Result)) (err error) {
 			return fmt.Errorf("%w: %s", ErrNotJUnit, p.what())
 		case errors.Is(err, io.EOF) && p.counted != "" && !p.bad:
 			return fmt.Errorf("it counts %s of its tests as bad, and does not say which", p.counted)
+		case errors.Is(err, io.EOF) && p.mute != nil:
+			return p.mute
 		case errors.Is(err, io.EOF):
 			return nil
 		case limited.N <= 0 && err != nil:
@@ -88,21 +91,27 @@ type parser struct {
 	depth int
 	cases int
 
-	counted string   // how many tests the report says were bad, "" for none
-	bad     bool     // it says of one what was wrong with it
-	suites  []around // the suites around, the innermost last
-	open    *Result
-	at      int              // the depth of the open case
-	whole   bool             // it stands for a suite
-	into    *strings.Builder // takes text, if not nil
-	intoAt  int
-	prints  bool   // what the open case printed goes into it
-	head    string // the message of what is open in it
-	text    strings.Builder
-	notRun  bool   // the open case did not run, as CTest has it
-	known   bool   // the failure of the open case is expected: it counts for nothing
-	worded  bool   // a failure of the open case has a text of its own
-	output  string // what the open case printed
+	tally
+	suites []around // the suites around, the innermost last
+	open   *Result
+	at     int              // the depth of the open case
+	whole  bool             // it stands for a suite
+	into   *strings.Builder // takes text, if not nil
+	intoAt int
+	prints bool   // what the open case printed goes into it
+	head   string // the message of what is open in it
+	text   strings.Builder
+	notRun bool   // the open case did not run, as CTest has it
+	known  bool   // the failure of the open case is expected: it counts for nothing
+	worded bool   // a failure of the open case has a text of its own
+	output string // what the open case printed
+}
+
+// tally holds the counts of a report against its cases.
+type tally struct {
+	counted string // how many tests the report says were bad, "" for none
+	bad     bool   // it says of one what was wrong with it
+	mute    error  // a suite counts bad tests, and has none at all
 }
 
 // around is a suite with test cases in it.
@@ -110,6 +119,7 @@ type around struct {
 	name string
 	file string // its own or that of the suite around it; "" for none
 	site string // where it failed as a whole, as NUnit has it
+	owes bool   // it counts bad tests, and has not told of any test yet
 }
 
 func (p *parser) suite() around {
@@ -149,12 +159,14 @@ func (p *parser) start(t xml.StartElement) error {
 		p.first = strings.ToValidUTF8(t.Name.Local[:min(len(t.Name.Local), 40)], "")
 	}
 	t.Name.Local = p.called(t.Name.Local)
+	if n := len(p.suites); n > 0 && slices.Contains([]string{"testsuite", "testcase", "failure", "error"}, t.Name.Local) {
+		p.suites[n-1].owes = false
+	}
 	switch name := t.Name.Local; name {
 	case "testsuites":
 		p.count(t)
 	case "testsuite":
-		p.count(t)
-		p.suites = append(p.suites, around{attr(t, "name"), cmp.Or(attr(t, "file"), p.suite().file), attr(t, "site")})
+		p.suites = append(p.suites, around{attr(t, "name"), cmp.Or(attr(t, "file"), p.suite().file), attr(t, "site"), p.count(t)})
 	case "testcase":
 		p.junit = true
 		if p.cases++; p.cases > CasesMax {
@@ -175,14 +187,15 @@ func (p *parser) start(t xml.StartElement) error {
 	return nil
 }
 
-// count takes what the element of one or more suites says of how many tests were bad.
-func (p *parser) count(t xml.StartElement) {
+// count takes what the element of one or more suites says of how many tests were bad, and reports whether any was.
+func (p *parser) count(t xml.StartElement) (some bool) {
 	p.junit = true
 	for _, count := range []string{attr(t, "failures"), attr(t, "errors")} {
 		if n, err := strconv.Atoi(count); err == nil && n > 0 {
-			p.counted = count
+			p.counted, some = count, true
 		}
 	}
+	return some
 }
 
 func (p *parser) begin(t xml.StartElement) {
@@ -262,6 +275,9 @@ func (p *parser) end(t xml.EndElement) {
 			p.open = nil
 		}
 	case "testsuite":
+		if p.suite().owes {
+			p.mute = fmt.Errorf("its suite %.200q counts tests as bad, and does not say which", p.suite().name)
+		}
 		if len(p.suites) > 0 {
 			p.suites = p.suites[:len(p.suites)-1]
 		}

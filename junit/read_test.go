@@ -308,3 +308,14 @@ func TestNUnitIsReadToo(t *testing.T) {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }
+
+func TestASuiteThatOnlyCountsItsErrorIsNotHiddenByAnothersFailure(t *testing.T) {
+	t.Parallel()
+	const other = `<testsuite failures="1"><testcase name="flaky"><failure/></testcase></testsuite>`
+	for within, wrong := range map[string]bool{"<properties/>": true, "<error/>": false, other: false} {
+		err := junit.Read(strings.NewReader(`<testsuites><testsuite name="db" errors="1">`+within+"</testsuite>"+other+"</testsuites>"), func(junit.Result) {})
+		if (err != nil) != wrong {
+			t.Errorf("%s: %v", within, err)
+		}
+	}
+}
