@@ -21,13 +21,20 @@ func (s *goSession) crashed(top string, exit process.Exit, err error) {
 	if strings.Contains(text, "panic: test timed out after ") {
 		v.verdict = labmesh.TestTimeout
 	}
-	if _, ok := s.want[top]; ok {
-		s.finish(t, top, v)
-		return
+	s.finish(t, top, v)
+}
+
+// endedByStray takes the crash or timeout of a test that nobody asked for, as one that testing.RunTests runs. It counts for
+// the tests under way; without any it is a case of its own, which would be in the way of the others in each run.
+func (s *goSession) endedByStray(under []string, v verdict) {
+	for _, top := range under {
+		v.name = top
+		s.finish(s.tests[top], top, v)
 	}
-	for name, id := range s.want {
-		v.id, v.name = id, name
+	if len(under) == 0 {
+		s.release()
 		s.say(v)
+		s.all(verdict{file: s.dirOf, verdict: labmesh.TestError, message: "its program did not get past " + v.name})
 	}
 }
 

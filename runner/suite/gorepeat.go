@@ -30,6 +30,7 @@ type goRepeats struct {
 	held  map[string]*goTimes // by test
 	fine  map[string]bool     // tests that ended well
 	after []verdict           // failures of tests that had ended well
+	stray *verdict            // of a test that nobody asked for, and that has ended the program
 }
 
 // waits reports whether a verdict on a test is to wait for the end of the package, of which so many tests run. The last one

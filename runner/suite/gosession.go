@@ -27,20 +27,6 @@ func (c *goChunk) startTook(dir string, took time.Duration) {
 	c.starts[dir] = took.Seconds()
 }
 
-// goTest is a test at the top of a package that has begun.
-type goTest struct {
-	since  time.Time // when it was seen to run; zero while it is paused
-	told   bool      // the supervisor has written that it ran past its timeout
-	paused bool
-	from   int64 // where its output begins in the log
-	texts  map[string]*keepEnds
-	failed string          // the test or subtest whose failure was said last
-	panics bool            // its program panicked in it
-	subs   []verdict       // of its subtests
-	open   map[string]bool // subtests that run now
-	forked time.Time       // when its first parallel subtest went on
-}
-
 // goSession is what is known of one run of `go test`.
 type goSession struct {
 	c      *goChunk
@@ -61,7 +47,7 @@ type goSession struct {
 	bad     int  // verdicts that were bad
 	over    bool // Go has said how the package ended
 
-	want  map[string]string // ids, by the name of the test
+	want  goWanted
 	tests map[string]*goTest
 	order []string // of tests
 	clean bool     // all tests ran to their end
@@ -184,20 +170,12 @@ func (s *goSession) end(t *goTest, top string, e goEvent) {
 		}
 	}
 	if e.Action == "fail" && t.panics && e.Test == top {
-		s.panic, v.verdict = true, labmesh.TestCrashed
+		s.panic, v.verdict = s.panic || s.want.of(top) != "", labmesh.TestCrashed
 		v.message = fmt.Sprintf("crashed while running %s: %s\n%s", top, goEnding(process.Exit{}, nil, v.message), v.message)
 	}
 	delete(t.texts, e.Test)
 	if e.Test != top {
-		if id, ok := s.want[e.Test]; ok { // a subtest that was asked for by itself
-			v.id = id
-			for _, sub := range withoutStaged(t.subs, v) {
-				if strings.HasPrefix(sub.name, e.Test+"/") {
-					s.c.record(sub)
-				}
-			}
-			s.say(v)
-		} else if n := len(t.subs); n < casesMax || v.verdict.Bad() && n < 2*casesMax { // a failure has the reason for that of its test
+		if n := len(t.subs); n < casesMax || v.verdict.Bad() && n < 2*casesMax || s.want[e.Test] != "" { // a failure has the reason for that of its test
 			t.subs = append(t.subs, v)
 		}
 		return
@@ -206,50 +184,17 @@ func (s *goSession) end(t *goTest, top string, e goEvent) {
 	s.finish(t, top, v)
 }
 
-// follow takes an event of a subtest.
-func (t *goTest) follow(e goEvent) {
-	switch e.Action {
-	case "run", "cont":
-		t.open[e.Test] = true
-	case "pause", "pass", "fail", "skip":
-		delete(t.open, e.Test)
-	}
-}
-
-// within names the innermost subtests that run, for the end of a sentence; "" where none do, or too many to tell anything.
-func (t *goTest) within() string {
-	const most = 4
-	inner := maps.Clone(t.open)
-	for name := range t.open {
-		for at := strings.LastIndexByte(name, '/'); at >= 0; at = strings.LastIndexByte(name[:at], '/') {
-			delete(inner, name[:at])
-		}
-	}
-	if len(inner) == 0 || len(inner) > most {
-		return ""
-	}
-	return ", in " + strings.Join(slices.Sorted(maps.Keys(inner)), " or ")
-}
-
-// took is how long a test took that ends with e. Go's own time for it leaves out its parallel subtests, which wait for it to return.
-func (t *goTest) took(e goEvent) float64 {
-	if t.forked.IsZero() {
-		return e.Elapsed
-	}
-	subs := 0.0
-	for _, sub := range t.subs {
-		subs += sub.seconds
-	}
-	return max(e.Elapsed, min(e.Time.Sub(t.forked).Seconds(), subs)) // they may have waited for those of other tests
-}
-
 // finish gives the verdict on a test at the top, after those on its subtests.
 func (s *goSession) finish(t *goTest, top string, v verdict) {
 	delete(s.tests, top)
-	id, wanted := s.want[top]
-	if !wanted {
-		return // only one of its subtests was asked for
+	name := s.want.of(top)
+	if name == "" {
+		if v.verdict == labmesh.TestCrashed || v.verdict == labmesh.TestTimeout {
+			s.repeats.stray = &v
+		}
+		return
 	}
+	id := s.want[name]
 	if slices.ContainsFunc(t.subs, s.c.clashes) || s.c.clashes(v) {
 		return // before any of its subtests is recorded
 	}
@@ -261,24 +206,20 @@ func (s *goSession) finish(t *goTest, top string, v verdict) {
 		return
 	}
 	s.repeats.fine[top] = !v.verdict.Bad()
-	v.id, t.subs = id, withoutStaged(t.subs, v)
+	if t.subs = withoutStaged(t.subs, v); name != top {
+		if t.subs, v = narrowed(name, t.subs, v); v.name == "" {
+			return
+		}
+	}
+	v.id = id
 	if s.repeats.waits(v, len(s.want)) {
 		s.repeats.hold(top, t.subs, v)
 		return
 	}
 	for _, sub := range t.subs {
-		s.c.record(sub)
+		s.say(sub)
 	}
 	s.say(v)
-}
-
-// withoutStaged leaves out failures that a test which did not fail has within it: Go fails the test around a subtest that fails.
-// They are of tests that it ran on purpose, as libraries do that test how they report failures.
-func withoutStaged(subs []verdict, top verdict) []verdict {
-	if top.verdict.Bad() {
-		return subs
-	}
-	return slices.DeleteFunc(subs, func(v verdict) bool { return v.verdict.Bad() })
 }
 
 // release records the verdicts that waited for the end of the package.
@@ -301,15 +242,6 @@ func (s *goSession) say(v verdict) {
 	s.c.record(v)
 }
 
-// text is what the test and its subtests printed, in the order of their names.
-func (t *goTest) text() string {
-	var all strings.Builder
-	for _, name := range slices.Sorted(maps.Keys(t.texts)) {
-		all.WriteString(t.texts[name].String())
-	}
-	return all.String()
-}
-
 // conclude gives verdicts to the cases that the end of the program decides. It
 // returns those of which it cannot tell which ended it: they are to run alone.
 func (s *goSession) conclude(exit process.Exit, err error) (alone []string) {
@@ -317,17 +249,19 @@ func (s *goSession) conclude(exit process.Exit, err error) (alone []string) {
 	var under []string // way
 	for _, name := range s.order {
 		s.findEnd(name)
-		_, wanted := s.want[name]
-		if t := s.tests[name]; t != nil && !t.paused && (wanted || len(s.want) == 1) && !slices.Contains(under, name) {
+		if t := s.tests[name]; t != nil && !t.paused && s.want.of(name) != "" && !slices.Contains(under, name) {
 			under = append(under, name)
 		}
 	}
 	switch {
+	case s.repeats.stray != nil && !s.passed && !s.c.halted:
+		s.endedByStray(under, *s.repeats.stray)
+		return nil
 	case s.late != "" || s.panic || s.c.halted:
 		return nil // what was under way besides is to run again
 	case len(under) > 0 && s.endedByEarlier(under):
 		return nil // the same
-	case len(under) == 1 || len(under) > 0 && len(s.want) == 1:
+	case len(under) == 1:
 		s.crashed(under[0], exit, err)
 		return nil
 	case len(under) > 1:

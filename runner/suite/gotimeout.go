@@ -37,14 +37,6 @@ func (s *goSession) timeout(top string) {
 	text := t.text()
 	v := verdict{file: s.dirOf, name: top, verdict: labmesh.TestTimeout, seconds: s.c.conf.CaseTimeout, log: span(output.Stdout, t.from, s.c.log.at),
 		message: fmt.Sprintf("it ran past its timeout of %g s%s\n%s", s.c.conf.CaseTimeout, t.within(), text)}
-	if _, ok := s.want[top]; !ok { // it holds the one that was asked for
-		for name, id := range s.want {
-			v.id, v.name = id, name
-			s.say(v)
-		}
-		delete(s.tests, top)
-		return
-	}
 	s.finish(t, top, v)
 }
 

@@ -1,0 +1,56 @@
+package runner_test
+
+import (
+	"maps"
+	"testing"
+
+	"github.com/labmesh/labmesh/runner/suite"
+)
+
+func TestWhatHappensAroundANamedGoTestCounts(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	tree := map[string]string{"go.mod": "module m\n", "a_test.go": `package m
+import ("os"; "testing"; "time")
+var runs int
+func sub(t *testing.T) { t.Run("s", func(*testing.T) {}) }
+func stray() { testing.RunTests(func(_, _ string) (bool, error) { return true, nil }, []testing.InternalTest{{Name: "Stray", F: func(*testing.T) { panic(1) }}}) }
+var after = func() {}
+func TestMain(m *testing.M) { m.Run(); after() }
+func TestPanicsBefore(t *testing.T) { panic(1) }
+func TestSkipsBefore(t *testing.T) { t.Skip() }
+func TestPanicsAfter(t *testing.T) { sub(t); panic(1) }
+func TestExitsAfter(t *testing.T) { sub(t); os.Exit(1) }
+func TestHangsAfter(t *testing.T) { sub(t); time.Sleep(time.Hour) }
+func TestFailsAfter(t *testing.T) { sub(t); t.Fail() }
+func TestSecondRun(t *testing.T) { t.Run("s", func(t *testing.T) { if runs++; runs == 2 { t.Fail() } }) }
+func TestWithout(t *testing.T) {}
+func TestStrayWithin(t *testing.T) { stray() }
+func TestStrayAfter(t *testing.T) { after = stray }
+`}
+	b := newBed(t)
+	for name, want := range map[string]map[string]string{
+		"TestPanicsBefore/s": {"": "crashed"},
+		"TestSkipsBefore/s":  {"": "skipped"},
+		"TestPanicsAfter/s":  {"": "passed", "TestPanicsAfter": "crashed"},
+		"TestExitsAfter/s":   {"": "passed", "TestExitsAfter": "crashed"},
+		"TestHangsAfter/s":   {"": "passed", "TestHangsAfter": "timeout"},
+		"TestFailsAfter/s":   {"": "passed", "TestFailsAfter": "failed"},
+		"TestSecondRun/s":    {"": "failed"},
+		"TestWithout/s":      {"": "error"},
+		"TestStrayWithin":    {"": "crashed"},
+		"TestStrayAfter":     {"": "passed", "Stray": "crashed"},
+	} {
+		c := b.run(t, b.attempt(t, tree, suite.Config{Framework: suite.Go, Cases: ids(".::" + name), Args: ids("-count=2"), CaseTimeout: 3}))
+		got := map[string]string{}
+		for _, tc := range c.cases {
+			if tc.Name == name {
+				tc.Name = ""
+			}
+			got[tc.Name] += string(tc.Verdict)
+		}
+		if !maps.Equal(got, want) {
+			t.Errorf("%s: %v, want %v", name, got, want)
+		}
+	}
+}

@@ -1,0 +1,124 @@
+package suite
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/labmesh/labmesh"
+)
+
+// goTest is a test at the top of a package that has begun.
+type goTest struct {
+	since  time.Time // when it was seen to run; zero while it is paused
+	told   bool      // the supervisor has written that it ran past its timeout
+	paused bool
+	from   int64 // where its output begins in the log
+	texts  map[string]*keepEnds
+	failed string          // the test or subtest whose failure was said last
+	panics bool            // its program panicked in it
+	subs   []verdict       // of its subtests
+	open   map[string]bool // subtests that run now
+	forked time.Time       // when its first parallel subtest went on
+}
+
+// follow takes an event of a subtest.
+func (t *goTest) follow(e goEvent) {
+	switch e.Action {
+	case "run", "cont":
+		t.open[e.Test] = true
+	case "pause", "pass", "fail", "skip":
+		delete(t.open, e.Test)
+	}
+}
+
+// within names the innermost subtests that run, for the end of a sentence; "" where none do, or too many to tell anything.
+func (t *goTest) within() string {
+	const most = 4
+	inner := maps.Clone(t.open)
+	for name := range t.open {
+		for at := strings.LastIndexByte(name, '/'); at >= 0; at = strings.LastIndexByte(name[:at], '/') {
+			delete(inner, name[:at])
+		}
+	}
+	if len(inner) == 0 || len(inner) > most {
+		return ""
+	}
+	return ", in " + strings.Join(slices.Sorted(maps.Keys(inner)), " or ")
+}
+
+// took is how long a test took that ends with e. Go's own time for it leaves out its parallel subtests, which wait for it to return.
+func (t *goTest) took(e goEvent) float64 {
+	if t.forked.IsZero() {
+		return e.Elapsed
+	}
+	subs := 0.0
+	for _, sub := range t.subs {
+		subs += sub.seconds
+	}
+	return max(e.Elapsed, min(e.Time.Sub(t.forked).Seconds(), subs)) // they may have waited for those of other tests
+}
+
+// text is what the test and its subtests printed, in the order of their names.
+func (t *goTest) text() string {
+	var all strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(t.texts)) {
+		all.WriteString(t.texts[name].String())
+	}
+	return all.String()
+}
+
+// withoutStaged leaves out failures that a test which did not fail has within it: Go fails the test around a subtest that fails.
+// They are of tests that it ran on purpose, as libraries do that test how they report failures.
+func withoutStaged(subs []verdict, top verdict) []verdict {
+	if top.verdict.Bad() {
+		return subs
+	}
+	return slices.DeleteFunc(subs, func(v verdict) bool { return v.verdict.Bad() })
+}
+
+// goWanted has the ids of the cases that a program is to run, by their names. A subtest runs by itself.
+type goWanted map[string]string
+
+// of is the name of the case for which a test at the top runs: its own, or that of a subtest; "" where there is none.
+func (w goWanted) of(top string) string {
+	if w[top] != "" {
+		return top
+	}
+	if len(w) == 1 {
+		for name := range w {
+			if strings.HasPrefix(name, top+"/") {
+				return name
+			}
+		}
+	}
+	return ""
+}
+
+// narrowed is the verdict on the one subtest that was asked for, and those that go with it: of its own subtests, and of the test
+// around it where that alone has failed. The verdict is zero where the test has no such subtest.
+func narrowed(name string, subs []verdict, top verdict) (others []verdict, own verdict) {
+	for _, sub := range subs {
+		switch {
+		case sub.name == name:
+			own = sub
+		case strings.HasPrefix(sub.name, name+"/"):
+			others = append(others, sub)
+		case sub.verdict == labmesh.TestSkipped && top.verdict == labmesh.TestPassed && strings.HasPrefix(name, sub.name+"/"):
+			top = sub
+		case sub.verdict.Bad(): // between the two
+			top.message = strings.TrimSpace(top.message + "\n" + sub.message)
+		}
+	}
+	switch {
+	case own.name == "" && (top.verdict != labmesh.TestPassed || len(others) > 0):
+		own = top
+		own.name = name
+	case own.verdict.Bad():
+		own.message = strings.TrimSpace(own.message + "\n" + top.message) // which has the stack of a panic
+	case top.verdict.Bad():
+		others = append(others, top)
+	}
+	return others, own
+}
