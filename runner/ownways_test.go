@@ -228,3 +228,19 @@ class T(unittest.TestCase):
 	got.want(t, "test_a.py::T::test_a", labmesh.TestFailed, "no skips")
 	got.want(t, "test_a.py::T::test_b", labmesh.TestPassed, "")
 }
+
+func TestWhatFailsUnittestOutsideOfTests(t *testing.T) {
+	t.Parallel()
+	const tests = "import sys, unittest\nclass T(unittest.TestCase):\n    def test_a(self): pass\n"
+	for _, c := range []struct{ more, path, want string }{
+		{"def load_tests(*_): raise unittest.SkipTest('no device')", ".", "skipped"},
+		{"def load_tests(*_): raise OSError", ".", "error"},
+		{"def load_tests(*_): raise OSError", "test_a.py::T", "passed"},
+		{"def tearDownModule(): sys.stderr.close()", ".", "error passed"},
+	} {
+		got := told(t, newBed(t), map[string]string{"test_a.py": tests + c.more}, suite.Config{Suite: "s", Framework: suite.Unittest, Paths: ids(c.path)}, true)
+		if !slices.Equal(slices.Sorted(maps.Values(got)), ids(c.want)) {
+			t.Errorf("%+v: %v", c, got)
+		}
+	}
+}

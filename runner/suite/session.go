@@ -164,7 +164,7 @@ func (s *session) line(line []byte) {
 		if _, ok := s.found.broken[e.ID]; !ok {
 			s.found.order = append(s.found.order, e.ID)
 		}
-		s.found.broken[e.ID] = e.Text
+		s.found.broken[e.ID] = cmp.Or(e.Text, "it could not be collected") // lists know an error by its text
 	case kindSkipped:
 		s.found.skipped[e.ID] = e.Text
 	case kindMissing:

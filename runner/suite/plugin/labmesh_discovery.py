@@ -173,8 +173,10 @@ def chosen(module: ModuleType, file: str, paths: "list[str]", pattern: str, even
     seen: dict[str, int] = {}
     used, paths = set(), [path for path in paths if named(path.partition("::")[0], file, "")]
     for test, suites in found:
-        if unloaded(test):
-            events.write("error", id=file, text=helpers.clip(str(test._exception)))
+        if unloaded(test) and not isinstance(test._exception, unittest.SkipTest):  # else it skips itself when it runs
+            if not all("::" in path for path in paths):  # for a name unittest does not call load_tests
+                error = test._exception
+                events.write("error", id=file, text=helpers.clip("".join(traceback.format_exception(type(error), error, error.__traceback__))))
             continue
         name = name_of(file, test, seen, package)
         by = [path for path in paths if named(path, file, name)]

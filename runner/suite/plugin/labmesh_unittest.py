@@ -415,6 +415,7 @@ def main():
                 Suite(tests, claims, result, every)(result)
                 result.settle()
                 result.stopTestRun()
+                result.stream.flush()  # unittest fails where a test has closed that
         except KeyboardInterrupt:
             events.write("interrupted", text="KeyboardInterrupt")
             clean_up(result)
