@@ -54,3 +54,19 @@ func TestStrayAfter(t *testing.T) { after = stray }
 		}
 	}
 }
+
+func TestPathsInTheNamesOfSubtestsAreTheSameEverywhere(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	got := runChunk(t, map[string]string{"go.mod": "module m\n", "a_test.go": `package m
+import ("os"; "runtime"; "testing")
+func TestA(t *testing.T) {
+	_, file, _, _ := runtime.Caller(0)
+	here, _ := os.Getwd()
+	for _, name := range []string{file, here + "/data", os.TempDir() + "/made"} { t.Run(name, func(*testing.T) {}) }
+}
+`}, suite.Config{Framework: suite.Go, Cases: ids(".::TestA")})
+	for _, name := range ids("./a_test.go ./data $TMPDIR/made") {
+		got.want(t, ".::TestA/"+name, "passed", "")
+	}
+}

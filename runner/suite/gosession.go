@@ -212,6 +212,9 @@ func (s *goSession) finish(t *goTest, top string, v verdict) {
 		}
 	}
 	v.id = id
+	for i := range t.subs {
+		t.subs[i].name = top + s.c.dir.steady(t.subs[i].name[len(top):])
+	}
 	if s.repeats.waits(v, len(s.want)) {
 		s.repeats.hold(top, t.subs, v)
 		return

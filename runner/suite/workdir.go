@@ -12,12 +12,13 @@ import (
 // workDir is where the copy of a suite is on this machine. Neither that nor what is around it is to count for its tests.
 type workDir struct {
 	path     string
+	temp     string
 	attempts string   // the directory of all attempts
 	names    []string // the paths by which programs know it, the longest first: a data dir may have a link in its path
 }
 
 func newWorkDir(a worker.Attempt) workDir {
-	w := workDir{path: a.Work(), attempts: filepath.Dir(filepath.Dir(a.Dir))}
+	w := workDir{path: a.Work(), temp: a.TMPDIR(), attempts: filepath.Dir(filepath.Dir(a.Dir))}
 	w.knownAs(w.path)
 	return w
 }
@@ -37,6 +38,14 @@ func (w *workDir) fromRoot(text string) string {
 		text = strings.ReplaceAll(strings.ReplaceAll(text, dir+string(filepath.Separator), ""), dir, ".")
 	}
 	return text
+}
+
+// steady is the name of a Go subtest without the paths that differ from run to run.
+func (w *workDir) steady(name string) string {
+	for _, dir := range w.names {
+		name = strings.ReplaceAll(name, strings.Map(spaceless, dir), ".")
+	}
+	return strings.ReplaceAll(name, strings.Map(spaceless, w.temp), "$TMPDIR")
 }
 
 // above reports whether a directory above it has a file of this name.
