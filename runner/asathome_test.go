@@ -55,6 +55,9 @@ func TestWhatATestDependsOnRunsBeforeIt(t *testing.T) {
 		if slices.Sort(got); strings.Join(got, "") != want {
 			t.Errorf("%s:\n%s%+v, want\n%s", cases, c.verdicts(), c.outcome, want)
 		}
+		if strings.Contains(cases, "test_needs_it") {
+			c.want(t, "test_a.py::test_needs_it", "skipped", "\nran before it, and failed here: test_a.py::test_fails\n")
+		}
 	}
 }
 

@@ -84,7 +84,7 @@ func TestAGoPackageMayFailBesideAFailedTest(t *testing.T) {
 		"a panic after the tests":     {`func TestMain(m *testing.M) { m.Run(); panic("a leak") }` + fails, ".::TestB", "panic: a leak", false},
 		"a word after the tests":      {`func TestMain(m *testing.M) { m.Run(); println("stopped") }` + fails, ".::TestB", "", true},
 		"a test that fails too late":  {late, ".::TestB", "after TestA has completed", false},
-		"and is in quarantine itself": {late, ".::TestA", "after TestA has completed", true},
+		"and is in quarantine itself": {late, ".::TestA", "", true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

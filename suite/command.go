@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"time"
 
@@ -51,6 +52,37 @@ func (v *verdicts) apart(c *chunk, src Source, tc *labmesh.TestCase) {
 		tc.Name = fmt.Sprintf("%s (%d)", name, n)
 	}
 	v.called[told] = tc.Name
+}
+
+// ranAlong takes the run of a test whose file is tried again for the sake of others, and reports whether its verdict stays. One that
+// has passed and fails now is flaky, unless others have its name: they may come in another order, and it may be the one that failed before.
+func (v *verdicts) ranAlong(it *item, run Run) (stays bool) {
+	switch {
+	case it.Verdict == "" || it.Verdict.Bad():
+		return false
+	case (it.Verdict == labmesh.TestSkipped || it.Verdict == labmesh.TestXFailed) && run.Verdict != it.Verdict: // the failure may have kept it from running
+		v.set(it)
+		return false
+	case !run.Verdict.Bad():
+		return true
+	case v.hasNamesake(&it.Case):
+		return false
+	}
+	v.counts.add(&it.Result, -1)
+	it.Runs, it.Flaky = slices.Insert(it.Runs, len(it.Runs)-1, run), true
+	v.counts.add(&it.Result, 1)
+	v.failures++
+	return true
+}
+
+// numbered is the end of the second and later tests of one name in a report, and what apart adds to that.
+var numbered = regexp.MustCompile(`(\[\d+\])?( \(\d+\))?$`)
+
+func (v *verdicts) hasNamesake(c *Case) bool {
+	twice := func(name string) bool {
+		return v.byWork[work(c.File, name, c.Params)] != nil && v.byWork[work(c.File, name+"[2]", c.Params)] != nil
+	}
+	return twice(c.Name) || twice(numbered.ReplaceAllString(c.Name, ""))
 }
 
 // filesRan learns how long files take that run one by one, from records of them. Reports leave out the start of their program.

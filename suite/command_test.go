@@ -21,7 +21,7 @@ func played(t *testing.T, cases []suite.Case, opts suite.Options, framework stri
 		for i, word := range strings.Fields(words) {
 			parts := strings.Split(word+":", ":")
 			tc := record(parts[0], labmesh.TestVerdict(parts[1]))
-			tc.Framework, tc.Message, end.Cause = framework, parts[2], labmesh.CauseExit
+			tc.Framework, tc.Message, end.Cause = framework, strings.ReplaceAll(parts[2], "_", " "), labmesh.CauseExit
 			q.Recorded(c.ID, src, i, []labmesh.TestCase{tc}, start)
 		}
 		end.OK = words != "" && !strings.Contains(words, "failed")
@@ -42,19 +42,39 @@ func TestTheFilesOfACommand(t *testing.T) {
 		chunks []string
 		want   suite.Counts
 	}{
-		"a lost worker":           {chunks: []string{"", "a:passed"}, want: suite.Counts{Total: 1, Passed: 1}},
-		"which takes no retry":    {opts: retry, chunks: []string{"", "a:failed", "a:passed"}, want: suite.Counts{Total: 1, Passed: 1, Flaky: 1}},
-		"a crash, once":           {opts: retry, chunks: []string{":crashed", "a:passed"}, want: suite.Counts{Total: 2, Passed: 2, Flaky: 1}},
-		"a bad exit code, once":   {opts: retry, chunks: []string{"a:passed sh:error", "a:passed"}, want: suite.Counts{Total: 2, Passed: 2, Flaky: 1}},
-		"a crash, then a skip":    {opts: retry, chunks: []string{":crashed", "a:skipped"}, want: suite.Counts{Total: 2, Skipped: 1, Crashed: 1, Bad: 1}},
-		"a crash, then a failure": {opts: retry, chunks: []string{":crashed", "a:passed b:failed"}, want: suite.Counts{Total: 3, Passed: 1, Failed: 1, Crashed: 1, Bad: 2}},
-		"a failure, then a skip":  {opts: retry, chunks: []string{"a:failed b:passed", "a:skipped b:passed"}, want: suite.Counts{Total: 2, Passed: 1, Failed: 1, Bad: 1}},
-		"a file after the stop":   {opts: suite.Options{FailFast: true}, more: 1, chunks: []string{"a:failed"}, want: suite.Counts{Total: 2, Failed: 1, Bad: 1, NotRun: 1}},
-		"in quarantine":           {opts: suite.Options{FailFast: true, Quarantined: listed}, chunks: []string{"a:failed"}, want: suite.Counts{Total: 1, Failed: 1, Quarantined: 1}},
+		"a lost worker":              {chunks: []string{"", "a:passed"}, want: suite.Counts{Total: 1, Passed: 1}},
+		"which takes no retry":       {opts: retry, chunks: []string{"", "a:failed", "a:passed"}, want: suite.Counts{Total: 1, Passed: 1, Flaky: 1}},
+		"a crash, once":              {opts: retry, chunks: []string{":crashed", "a:passed"}, want: suite.Counts{Total: 2, Passed: 2, Flaky: 1}},
+		"a bad exit code, once":      {opts: retry, chunks: []string{"a:passed sh:error", "a:passed"}, want: suite.Counts{Total: 2, Passed: 2, Flaky: 1}},
+		"a crash, then a skip":       {opts: retry, chunks: []string{":crashed", "a:skipped"}, want: suite.Counts{Total: 2, Skipped: 1, Crashed: 1, Bad: 1}},
+		"a crash, then a failure":    {opts: retry, chunks: []string{":crashed", "a:passed b:failed"}, want: suite.Counts{Total: 3, Passed: 1, Failed: 1, Crashed: 1, Bad: 2}},
+		"a failure, then a skip":     {opts: retry, chunks: []string{"a:failed b:passed", "a:skipped b:passed"}, want: suite.Counts{Total: 2, Passed: 1, Failed: 1, Bad: 1}},
+		"what a failure had skipped": {opts: retry, chunks: []string{"a:failed b:skipped c:skipped", "a:passed b:passed c:failed"}, want: suite.Counts{Total: 3, Passed: 2, Flaky: 1, Failed: 1, Bad: 1}},
+		"a pass, then a failure":     {opts: retry, chunks: []string{"a:failed b:passed", "a:passed b:failed"}, want: suite.Counts{Total: 2, Passed: 2, Flaky: 2}},
+		"namesakes change places":    {opts: retry, chunks: []string{"a:failed a[2]:passed", "a:passed a[2]:failed"}, want: suite.Counts{Total: 2, Passed: 1, Flaky: 1, Failed: 1, Bad: 1}},
+		"a file after the stop":      {opts: suite.Options{FailFast: true}, more: 1, chunks: []string{"a:failed"}, want: suite.Counts{Total: 2, Failed: 1, Bad: 1, NotRun: 1}},
+		"in quarantine":              {opts: suite.Options{FailFast: true, Quarantined: listed}, chunks: []string{"a:failed"}, want: suite.Counts{Total: 1, Failed: 1, Quarantined: 1}},
 	} {
 		files := []suite.Case{{ID: "f.py", File: "f.py", Whole: true, Seconds: 0.01}, {ID: "g.py", File: "g.py", Whole: true, Seconds: 0.01}}
 		if got, stopped := played(t, files[:1+c.more], c.opts, "junit", c.chunks...); got != c.want || stopped != (c.want.NotRun > 0) {
 			t.Errorf("%s: %+v, stopped: %t", name, got, stopped)
+		}
+	}
+}
+
+func TestWhatWasSkippedForAFlakyTestRunsOnceMore(t *testing.T) {
+	t.Parallel()
+	const skip = "b:skipped:b_depends_on_a"
+	for _, c := range []struct {
+		chunks []string
+		want   suite.Counts
+	}{
+		{[]string{"a:failed " + skip, "a:passed", "b:failed", "b:failed"}, suite.Counts{Total: 2, Passed: 1, Flaky: 1, Failed: 1, Bad: 1}},
+		{[]string{"a:failed " + skip, "a:passed", skip}, suite.Counts{Total: 2, Passed: 1, Flaky: 1, Skipped: 1}},
+		{[]string{"a:failed " + skip, "a:failed"}, suite.Counts{Total: 2, Failed: 1, Bad: 1, Skipped: 1}},
+	} {
+		if got, _ := played(t, casesOf("a", "b"), suite.Options{Retries: 1}, "pytest", c.chunks...); got != c.want {
+			t.Errorf("%q: %+v", c.chunks, got)
 		}
 	}
 }
@@ -97,6 +117,20 @@ func TestFilesThatRunOneByOneAreSharedToTheEnd(t *testing.T) {
 			q.Started(o.Start.ID, now)
 			q.Recorded(o.Start.ID, src, 0, []labmesh.TestCase{{File: o.Start.Cases[0].File, Name: "x", Verdict: labmesh.TestPassed}}, now.Add(10*time.Second))
 			q.Ended(o.Start.ID, src, suite.End{OK: true, Started: true}, now.Add(10*time.Second))
+		}
+	}
+}
+
+func TestADependencyThatFailsOnlyASecondTimeSkipsNothing(t *testing.T) {
+	t.Parallel()
+	for own, want := range map[labmesh.TestVerdict]labmesh.TestVerdict{labmesh.TestPassed: labmesh.TestError, labmesh.TestFailed: labmesh.TestSkipped} {
+		q := suite.New(casesOf("a", "b"), suite.Options{})
+		q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
+		b := record("b", labmesh.TestSkipped)
+		b.Message = "b depends on a\nran before it, and failed here: f.py::a\nE   FileExistsError"
+		q.Recorded(hand(t, q, start).ID, suite.Source{Task: "t1", Attempt: 1, Worker: "w1"}, 0, []labmesh.TestCase{record("a", own), b}, start)
+		if results, _ := q.Final(); results[1].Verdict != want {
+			t.Errorf("a has %s: %+v", own, results[1])
 		}
 	}
 }

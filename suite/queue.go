@@ -233,8 +233,8 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 	if c.worker.misses(it) && notRun(tc.Verdict) {
 		return
 	}
-	if it.Case.Skipped != "" || c.Try > 1 && c.items[0].Case.Whole && it.Verdict != "" && !it.Verdict.Bad() {
-		return // it has its verdict, and is run again for the sake of others in its file
+	if it.Case.Skipped != "" || c.Try > 1 && c.items[0].Case.Whole && q.verdicts.ranAlong(it, Run{tc, src}) {
+		return // it has its verdict
 	}
 	if q.opts.MaxFail > 0 && q.verdicts.lost >= q.opts.MaxFail && tc.Verdict.Bad() {
 		return // it failed elsewhere before there was word that the suite has stopped
@@ -273,6 +273,9 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 	}
 	if mine && tc.Verdict != labmesh.TestPassed {
 		q.skips.open = append(q.skips.open, it)
+	}
+	if mine && it.Flaky {
+		q.skips.open = slices.Clone(q.verdicts.items) // some may have been skipped for it
 	}
 }
 

@@ -31,6 +31,12 @@ type skips struct {
 // notRun reports whether a worker may say so of a case that it does not have.
 func notRun(v labmesh.TestVerdict) bool { return v == labmesh.TestSkipped || v == labmesh.TestError }
 
+// dependent reports whether pytest-dependency has skipped a test for another, which a retry may have passed since.
+func dependent(r Run) bool {
+	name := r.Name[strings.LastIndexByte(r.Name, ':')+1:]
+	return r.Framework == "pytest" && strings.HasPrefix(r.Message, name) && strings.Contains(r.Message, " depends on ")
+}
+
 // offer has the cases wait again for which there is a better worker.
 func (s *skips) offer() {
 	open := s.open
@@ -43,6 +49,9 @@ func (s *skips) offer() {
 			it.hoped |= s.hope(it)
 		case it.at != settled && it.at != retrying || it.strange || it.Case.Skipped != "" || it.Verdict == labmesh.TestPassed:
 		case len(it.Runs) == 1 && notRun(it.Verdict) && s.q.meet(it.Last().Worker).misses(it):
+			s.reopen(it)
+		case it.flaky < s.q.Counts().Flaky && it.Verdict == labmesh.TestSkipped && dependent(it.Last()):
+			it.flaky = s.q.Counts().Flaky
 			s.reopen(it)
 		case s.q.opts.Together != "":
 			s.move(s.q.backlog.groups[it.group].all...)
@@ -150,6 +159,10 @@ func (s *skips) final(it *item) Result {
 	if r.Verdict != labmesh.TestSkipped || it.strange || it.Case.Skipped != "" {
 		return r
 	}
+	if last := r.Last(); s.unmet(last) {
+		last.Verdict, last.Message = labmesh.TestError, "what it depends on failed when it ran a second time; with --together file or --shards 1 it runs once\n--- why it was skipped ---\n"+last.Message
+		return Result{Case: r.Case, Verdict: last.Verdict, Runs: []Run{last}}
+	}
 	for _, id := range slices.Sorted(maps.Keys(s.q.known)) {
 		w := s.q.known[id]
 		if !s.may(w, it) || slices.Contains(s.q.workers, w) {
@@ -162,6 +175,13 @@ func (s *skips) final(it *item) Result {
 		}
 	}
 	return r
+}
+
+// unmet reports whether a test was skipped for one that has passed, and has failed when it ran once more for this one's sake.
+func (s *skips) unmet(r Run) bool {
+	_, rest, some := strings.Cut(r.Message, "\nran before it, and failed here: ")
+	id, _, _ := strings.Cut(rest, "\n")
+	return some && slices.ContainsFunc(s.q.verdicts.items, func(it *item) bool { return it.Case.ID == id && it.Verdict == labmesh.TestPassed })
 }
 
 // stands reports whether a run failed, and the last one does not make up for that: it skipped itself for what the first machine has.

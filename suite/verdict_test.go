@@ -284,7 +284,7 @@ func TestFilesAreTriedAgainTogetherWhereTheReportNamesNone(t *testing.T) {
 			src, cases := suite.Source{Task: labmesh.TaskID(fmt.Sprint("t", chunks)), Attempt: 1, Worker: "w1"}, []labmesh.TestCase{}
 			for i, name := range []string{"works", "works[2]", "works[3]"} {
 				v := labmesh.TestPassed
-				if chunks == 1 && i > 0 || o.Start.Try > 1 && i != 1 { // one that passed fails later, which nobody asked for
+				if chunks == 1 && i > 0 || o.Start.Try > 1 && i != 1 { // one that passed fails later: it may be its namesake
 					v = labmesh.TestFailed
 				}
 				cases = append(cases, labmesh.TestCase{File: "test", Name: name, Verdict: v})
@@ -302,7 +302,7 @@ func TestFilesAreTriedAgainTogetherWhereTheReportNamesNone(t *testing.T) {
 			chunks++
 		}
 	}
-	if n := q.Counts(); retried != 2 || n.Flaky != 1 || n.Failed != 1 || n.Total != 3*(chunks-retried) {
+	if n := q.Counts(); retried != 2 || n.Flaky != 1 || n.Failed != 2 || n.Total != 3*(chunks-retried) {
 		t.Errorf("%d chunks, %d tried again: %+v", chunks, retried, n)
 	}
 }

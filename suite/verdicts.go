@@ -30,6 +30,7 @@ type item struct {
 	strikes int                // chunks that broke off when it was next
 	struck  []labmesh.WorkerID // where
 	losses  int                // chunks that the mesh could not run
+	flaky   int                // how many cases were flaky when it was last run again for that
 	guess   float64            // estimated seconds at speed 1
 	bond    float64            // seconds that are set up twice where it runs in another interpreter than the case before it
 	sure    bool               // the estimate comes from its own history

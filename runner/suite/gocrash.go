@@ -70,7 +70,11 @@ func (s *goSession) endedByEarlier(names []string) bool {
 	if m == nil || s.tests[m[1]] != nil || s.want[m[1]] == "" || !slices.Contains(s.order, m[1]) {
 		return false
 	}
-	s.say(verdict{file: s.dirOf, verdict: labmesh.TestError, pardoned: s.c.quarantine[s.want[m[1]]], message: text[strings.Index(text, m[0]):]})
+	v := verdict{file: s.dirOf, verdict: labmesh.TestError, message: text[strings.Index(text, m[0]):]}
+	if s.c.quarantine[s.want[m[1]]] {
+		v.name = m[1] + "/(after its end)" // the quarantine is not to hold for other errors of the package
+	}
+	s.say(v)
 	return true
 }
 

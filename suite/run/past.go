@@ -119,6 +119,11 @@ func (e *earlierRuns) readLast(to map[suiteCase]lastRun, only string) error {
 				whole := suiteCase{file: one.file}
 				to[whole] = lastRun{to[whole].failed || last.failed, last.at}
 			}
+			if top, _, sub := strings.Cut(one.name, "/"); sub && last.failed && e.cfg.Framework == Go { // it may have run by itself
+				if one.name = top; to[one].at < last.at {
+					to[one] = last
+				}
+			}
 		}
 	}
 	return err

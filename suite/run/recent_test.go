@@ -119,3 +119,18 @@ func TestABusyLedgerKeepsASuiteWaitingOnce(t *testing.T) {
 		}
 	})
 }
+
+func TestASubtestThatFailedByItselfCountsForItsTest(t *testing.T) {
+	t.Parallel()
+	for day, want := range map[int]bool{1: true, 2: false} {
+		e := oldRuns(t, "main")
+		e.cfg.Tests = Tests{Framework: Go}
+		db := e.cfg.Mesh.(oldMesh).db
+		must.Get(db.Exec(`UPDATE test_results SET framework = 'go'; UPDATE distributed_tasks SET result = replace(result::TEXT, 'pytest', 'go')`))(t)
+		must.Get(db.Exec(`UPDATE test_results SET name = 'daily/sub', verdict = 'failed' WHERE seconds = ?`, day))(t)
+		p := must.Get(e.past(oldCases()))(t)
+		if failed, _ := p.of(&oldCases()[0]); failed != want {
+			t.Errorf("%d days ago: failed is %t", day, failed)
+		}
+	}
+}

@@ -58,6 +58,7 @@ class Plugin:
         self.order = Order(self.claims, watch)
         self.root, self.files = ".", {}  # from where pytest names what it collects, as seen from here, and files by these names
         self.needs, self.aside = None, False  # what tests depend on, and whether that runs
+        self.unmet = ""  # the last of those that failed; suite/skips.go reads it
         self.successor, self.predecessor = {}, {}  # of each test, among all that were collected
         self.item, self.midway = None, set()  # the test at hand, and nodes of which others ran the first tests
         self.stints = {}  # once a shared fixture has failed
@@ -241,6 +242,8 @@ class Plugin:
         verdict, text = judge(reports)
         if verdict in ("failed", "error") and self.words and self.item:
             text += not_known(self.words.unknown_marks([self.item]))
+        if verdict == "skipped" and " depends on " in text:
+            text += self.unmet
         name = run.get("of", run["id"])
         self.times[name] += 1
         self.events.write("end", **run, verdict=verdict, seconds=round(self.watch.own, 6), text=self.helpers.clip(self.helpers.with_root(text)))
@@ -319,7 +322,9 @@ class Plugin:
             self.aside = True
             try:
                 tear_down(item.session, needed)  # what stays up for the test may not be for this one
-                runtestprotocol(needed, log=False, nextitem=item)
+                verdict, text = judge(runtestprotocol(needed, log=False, nextitem=item))
+                if verdict in ("failed", "error"):
+                    self.unmet = "\nran before it, and failed here: %s\n%s" % (self.id_of(needed), text)
             finally:
                 self.aside = False
                 self.helpers.unwatch()
