@@ -38,7 +38,7 @@ type chunk struct {
 
 type collected struct {
 	ID, File, Name, Parameters, Error, Skipped string
-	Marked                                     bool
+	Marked, Chained                            bool
 }
 
 // idOf is the id of a recorded case of pytest.

@@ -2,6 +2,7 @@ package runner_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -197,6 +198,21 @@ func TestMoreGoTestsThanAnArgumentCanName(t *testing.T) {
 		tree := map[string]string{"go.mod": goTree["go.mod"], "x_test.go": "package p\n\nimport \"testing\"\n\n" + tests.String() + more}
 		if c := b.run(t, b.attempt(t, tree, suite.Config{Framework: suite.Go, Cases: cases})); !c.outcome.OK || c.result.Passed != len(cases) {
 			t.Errorf("%q: %s, %+v", more, c.outcome.Error, c.result)
+		}
+	}
+}
+
+func TestAListSaysWhichTestsAreChained(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	const python = "import unittest\nclass T(unittest.TestCase):\n    def test_a(self): T.made = 1\n"
+	const golang = "package p\nimport \"testing\"\nvar made int\nfunc TestA(t *testing.T) { made = 1 }\n"
+	tree := map[string]string{"test_free.py": python, "test_chained.py": python + "    def test_b(self): assert self.made\n",
+		"go.mod": "module m\n", "free/a_test.go": golang, "chained/a_test.go": golang + "func TestB(t *testing.T) { t.Log(made) }\n"}
+	for _, framework := range []suite.Framework{suite.Unittest, suite.Go} {
+		list := runChunk(t, tree, suite.Config{Framework: framework, Collect: true}).collected
+		if len(list) != 3 || slices.ContainsFunc(list, func(c collected) bool { return c.Chained != strings.Contains(c.File, "chained") }) {
+			t.Errorf("%s: %+v", framework, list)
 		}
 	}
 }

@@ -26,6 +26,8 @@ type Case struct {
 	Marked bool `json:"-"`
 	// Leaves says that it seems to leave state behind, on which later cases of its file may rely.
 	Leaves bool
+	// Chained says that cases of its file seem to read what earlier ones have left. Such a file is not parted.
+	Chained bool `json:"-"`
 	// Home is the worker that collected it, "" when nobody knows.
 	Home labmesh.WorkerID
 }

@@ -50,6 +50,9 @@ func (p *plan) files(s slot) []*item {
 
 // splits reports whether a file is to be split, where so many wait. One whose cases may build on one another is only for a gain that is known.
 func (p *plan) splits(g *group, goal float64, files int) bool {
+	if g.waiting[0].Case.Chained {
+		return false
+	}
 	if !p.tells(g) {
 		return len(g.waiting) >= blindCases && files < p.pieces && !slices.ContainsFunc(g.waiting, func(it *item) bool { return it.Case.Leaves })
 	}

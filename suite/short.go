@@ -46,6 +46,9 @@ type parting struct {
 	current map[*chunk]*item // the case that each is at, once that was asked for
 }
 
+// whole reports whether a file is to stay in one interpreter.
+func (p *parting) whole(f *file) bool { return f.items[0].Case.Chained || p.short(f) }
+
 // short reports whether too little is gained by parting a file. It goes by what was seen, not by guesses:
 // a file that proves long while it runs can be parted then.
 func (p *parting) short(f *file) bool {
@@ -84,7 +87,7 @@ func (p *parting) runs(c *chunk) *item {
 	return p.current[c]
 }
 
-// take adds to the cases for a slot what else waits of their short files. What a chunk has no room for then is left.
+// take adds to the cases for a slot what else waits of their files that stay whole. What a chunk has no room for then is left.
 func (p *parting) take(s slot, items []*item) []*item {
 	if !p.q.opts.Divisible {
 		return items // nothing could be taken back from a file that proves long
@@ -94,7 +97,7 @@ func (p *parting) take(s slot, items []*item) []*item {
 	for _, some := range byFile(items) {
 		of := some[0].file
 		all := slices.DeleteFunc(slices.Clone(of.items), func(it *item) bool { return it.at != waiting || it.number <= after || s.w.cannot(it) })
-		if len(all) == len(some) || !p.short(of) {
+		if len(all) == len(some) || !p.whole(of) {
 			f.takeAll(some)
 		} else if !f.takeAll(all) && len(f.items) == 0 {
 			f.takeAll(some)
@@ -103,11 +106,11 @@ func (p *parting) take(s slot, items []*item) []*item {
 	return f.items
 }
 
-// leave rounds the cases that a chunk is to leave to a slot: of a short file it leaves all or none.
+// leave rounds the cases that a chunk is to leave to a slot: of a file that stays whole it leaves all or none.
 func (p *parting) leave(c *chunk, items []*item, to *slot) (whole []*item) {
 	for _, some := range byFile(items) {
 		of := some[0].file
-		if !p.short(of) {
+		if !p.whole(of) {
 			whole = append(whole, some...)
 			continue
 		}
@@ -122,7 +125,7 @@ func (p *parting) leave(c *chunk, items []*item, to *slot) (whole []*item) {
 // ask is what a chunk is asked for that is to leave cases.
 func (p *parting) ask(items []*item) (ids []string) {
 	for _, some := range byFile(items) {
-		if ids = append(ids, idsOf(some)...); p.short(some[0].file) {
+		if ids = append(ids, idsOf(some)...); p.whole(some[0].file) {
 			ids = append(ids, labmesh.WholeFile(some[0].Case.ID))
 		}
 	}

@@ -79,3 +79,27 @@ func TestAShortFileStaysWithTheChunkThatHasComeToIt(t *testing.T) {
 		}
 	}
 }
+
+func TestAChainedFileStaysWholeHoweverLongItIs(t *testing.T) {
+	t.Parallel()
+	for _, opts := range []suite.Options{{Divisible: true}, {Start: 0.1}} {
+		for _, files := range []int{1, 2, 3, 7} {
+			for _, known := range []float64{0, 1} {
+				for _, opened := range []int{0, files, 100} {
+					if opened > 0 && !opts.Divisible {
+						continue
+					}
+					list, truths, _ := withSetUp(files, 20, 0, 1)
+					for i := range list {
+						list[i].Seconds, list[i].Chained = known, true
+					}
+					m := &model{q: suite.New(list, opts), cases: truths, workers: machines(0.35, 1, 1, 1, 1), latency: 0.01, files: opened, ahead: 0.35,
+						start: func(string) float64 { return 0 }}
+					if must.Do(t, m.run()); m.begins != files || m.now > float64((files+3)/4*20+4) {
+						t.Errorf("divisible: %t, known: %g, opened as %d files: %d pieces of %d files in %.1f s", opts.Divisible, known, opened, m.begins, files, m.now)
+					}
+				}
+			}
+		}
+	}
+}

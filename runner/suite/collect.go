@@ -38,6 +38,7 @@ type collected struct {
 
 	Skipped string `json:"skipped,omitempty"` // why this file skipped itself: it has this verdict
 	Leaves  bool   `json:"leaves,omitempty"`  // it seems to leave state behind, on which later tests may rely
+	Chained bool   `json:"chained,omitempty"` // tests of its file seem to read what earlier ones have left
 	Marked  bool   `json:"marked,omitempty"`  // a mark skips it here
 	has
 }
@@ -52,7 +53,7 @@ func (c *pyChunk) collectPython(ctx context.Context) (labmesh.Outcome, error) {
 	if cause, message, stopped := worker.Stopped(ctx); stopped && (!s.done || s.cancelled) {
 		return labmesh.Outcome{Cause: cause, Error: message}, nil
 	}
-	list := slices.Concat(s.found.cases(s.found.items), s.found.selfSkipped(c.chunk), s.found.errors(c.chunk))
+	list := slices.Concat(chainedFiles(c.a.Work(), s.found.cases(s.found.items)), s.found.selfSkipped(c.chunk), s.found.errors(c.chunk))
 	for _, l := range s.found.selfSkipped(c.chunk) {
 		c.record(verdict{file: l.File, name: l.Name, verdict: labmesh.TestSkipped, message: l.Skipped})
 	}
@@ -100,7 +101,7 @@ func (s *session) list() worker.Collected {
 			return nil, err
 		}
 		var b bytes.Buffer
-		err = encodeCollected(&b, s.c.a.Secrets, append(f.cases(ids), others...), f.has())
+		err = encodeCollected(&b, s.c.a.Secrets, append(chainedFiles(s.c.a.Work(), f.cases(ids)), others...), f.has())
 		return b.Bytes(), err
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"go/ast"
 	"go/token"
 	"regexp"
+	"slices"
 )
 
 // removesHere is a call that removes something by a path from the directory of the package.
@@ -16,9 +17,34 @@ func sharesFiles(source []byte) bool {
 	return bytes.Contains(source, []byte("func TestMain(")) && removesHere.Match(source)
 }
 
-// leavesState reports whether a Go test sets a variable that is not its own, and does not set it back. Later tests may rely on
-// that. It is a guess from the text of the function: what is set twice counts as set back, and what the function calls is not seen.
-func leavesState(fn *ast.FuncDecl, file *token.File, source []byte) bool {
+// goState is what the tests of a package seem to leave to one another.
+type goState struct {
+	leaving  map[string]bool // tests that leave something behind
+	declared map[string]bool // variables of the test files
+	left     map[string]bool // variables that the tests so far have set
+	read     []string        // those of them that a later test reads
+}
+
+// declare takes a declaration at the top of a test file.
+func (s *goState) declare(d ast.Decl) {
+	if vars, ok := d.(*ast.GenDecl); ok && vars.Tok == token.VAR {
+		for _, spec := range vars.Specs {
+			for _, name := range spec.(*ast.ValueSpec).Names {
+				s.declared[name.Name] = true
+			}
+		}
+	}
+}
+
+// chained reports whether a test reads what an earlier one has left in a variable of the test files.
+func (s *goState) chained() bool {
+	return slices.ContainsFunc(s.read, func(name string) bool { return s.declared[name] })
+}
+
+// test takes the next test. It leaves state where it sets a variable that is not its own, and does not set it back.
+// That is a guess from the text of the function: what is set twice counts as set back, and what the function calls is not seen.
+func (s *goState) test(fn *ast.FuncDecl, file *token.File, source []byte) {
+	named := map[string]bool{}
 	own, set := map[string]bool{"_": true}, map[string][]ast.Expr{}
 	assign := func(how token.Token, targets ...ast.Expr) {
 		for _, to := range targets {
@@ -47,17 +73,26 @@ func leavesState(fn *ast.FuncDecl, file *token.File, source []byte) bool {
 			assign(n.Tok, n.X)
 		case *ast.ValueSpec:
 			declare(n.Names)
+		case *ast.Ident:
+			if s.left[n.Name] {
+				named[n.Name] = true
+			}
 		case *ast.Field:
 			declare(n.Names)
 		}
 		return true
 	})
 	for _, times := range set {
-		if name := variableOf(times[0]); len(times) == 1 && name != "" && !own[name] {
-			return true
+		name := variableOf(times[0])
+		if delete(named, name); len(times) == 1 && name != "" && !own[name] {
+			s.leaving[fn.Name.Name], s.left[name] = true, true
 		}
 	}
-	return false
+	for name := range named {
+		if !own[name] {
+			s.read = append(s.read, name)
+		}
+	}
 }
 
 // variableOf is the name that a.b[i] or *a begins with; "" where it begins with a call or the like.

@@ -27,8 +27,20 @@ func TestGoTestsThatLeaveStateAreSeen(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		must.Do(t, os.WriteFile(filepath.Join(dir, "a_test.go"), []byte("package a\nfunc TestA(t *testing.T) { "+body+" }\n"), 0o600))
-		if _, leaving, err := readGoTests(dir, []string{"a_test.go"}); err != nil || leaving["TestA"] != want {
-			t.Errorf("%s: %v, %v", body, leaving, err)
+		if _, state, err := readGoTests(dir, []string{"a_test.go"}); err != nil || state.leaving["TestA"] != want {
+			t.Errorf("%s: %v, %v", body, state, err)
+		}
+	}
+}
+
+func TestGoTestsThatBuildOnOneAnotherAreSeen(t *testing.T) {
+	t.Parallel()
+	for second, want := range map[string]bool{"use(id)": true, "id = create(); use(id)": false, "id := 2; use(id)": false, "use(Debug)": false} {
+		dir := t.TempDir()
+		text := "package a\nfunc TestA(t *testing.T) { id = create(); Debug = true }\nfunc TestB(t *testing.T) { " + second + " }\nvar id int\n"
+		must.Do(t, os.WriteFile(filepath.Join(dir, "a_test.go"), []byte(text), 0o600))
+		if _, state, err := readGoTests(dir, []string{"a_test.go"}); err != nil || state.chained() != want {
+			t.Errorf("%s: %+v, %v", second, state, err)
 		}
 	}
 }

@@ -143,7 +143,7 @@ func (c *goChunk) listGo(ctx context.Context, n int, m *goAsked) (list []collect
 	}
 	collide(packages)
 	for _, p := range packages {
-		names, leaving, err := readGoTests(filepath.Join(c.a.Work(), filepath.FromSlash(p.at)), slices.Concat(p.TestGoFiles, p.XTestGoFiles))
+		names, state, err := readGoTests(filepath.Join(c.a.Work(), filepath.FromSlash(p.at)), slices.Concat(p.TestGoFiles, p.XTestGoFiles))
 		if p.misnamed() {
 			list = append(list, collected{ID: p.at, File: clipName(p.at), Error: c.message(p.Error.Err)})
 			continue
@@ -152,7 +152,7 @@ func (c *goChunk) listGo(ctx context.Context, n int, m *goAsked) (list []collect
 			rest = append(rest, p) // Go says best what is wrong
 			continue
 		}
-		asked, before := m.only[p.at], len(list)
+		asked, before, chained := m.only[p.at], len(list), state.chained()
 		if len(asked) == 0 || slices.Contains(asked, "") || slices.ContainsFunc(p.Match, func(pattern string) bool { return strings.HasSuffix(pattern, "...") }) {
 			asked = slices.Concat(names, slices.DeleteFunc(slices.Clone(asked), func(name string) bool {
 				top, _, _ := strings.Cut(name, "/")
@@ -162,7 +162,7 @@ func (c *goChunk) listGo(ctx context.Context, n int, m *goAsked) (list []collect
 		for _, name := range asked {
 			name = strings.Map(spaceless, name)
 			top, _, _ := strings.Cut(name, "/")
-			one := collected{ID: p.at + "::" + name, File: clipName(p.at), Name: clipName(name), Leaves: leaving[top]}
+			one := collected{ID: p.at + "::" + name, File: clipName(p.at), Name: clipName(name), Leaves: state.leaving[top], Chained: chained}
 			if !slices.Contains(names, top) {
 				one.Error = "there is no such test in " + p.at
 			} else if !c.flags.chosen(top) {
@@ -282,9 +282,9 @@ func GoTests(dir string, names []string) ([]string, error) {
 }
 
 // readGoTests is GoTests, and says which of them seem to leave state behind.
-func readGoTests(dir string, names []string) (all []string, leaving map[string]bool, err error) {
+func readGoTests(dir string, names []string) (all []string, state *goState, err error) {
 	var tests, fuzz, examples []string
-	leaving = map[string]bool{}
+	state = &goState{leaving: map[string]bool{}, declared: map[string]bool{}, left: map[string]bool{}}
 	files, shared := token.NewFileSet(), false
 	for _, name := range names {
 		at := filepath.Join(dir, name)
@@ -304,8 +304,10 @@ func readGoTests(dir string, names []string) (all []string, leaving map[string]b
 			fn, ok := d.(*ast.FuncDecl)
 			switch {
 			case !ok || fn.Recv != nil:
+				state.declare(d)
 			case goNamed(fn.Name.Name, "Test") && !takesMain(fn):
-				tests, leaving[fn.Name.Name] = append(tests, fn.Name.Name), leavesState(fn, files.File(f.Pos()), source)
+				tests = append(tests, fn.Name.Name)
+				state.test(fn, files.File(f.Pos()), source)
 			case goNamed(fn.Name.Name, "Fuzz"):
 				fuzz = append(fuzz, fn.Name.Name)
 			}
@@ -318,10 +320,10 @@ func readGoTests(dir string, names []string) (all []string, leaving map[string]b
 			}
 		}
 	}
-	for name := range leaving {
-		leaving[name] = leaving[name] || shared
+	for _, name := range tests {
+		state.leaving[name] = state.leaving[name] || shared
 	}
-	return slices.Concat(tests, fuzz, examples), leaving, nil
+	return slices.Concat(tests, fuzz, examples), state, nil
 }
 
 // spaceless is a character as the names of subtests have it.

@@ -116,3 +116,15 @@ func ranksOf(files []string) map[string]int {
 	}
 	return at
 }
+
+// noteChained says why slots may idle beside a long file, or that a part of the suite lacks what its tests need.
+func (c *Config) noteChained(cases []suite.Case) {
+	at := slices.IndexFunc(cases, func(one suite.Case) bool { return one.Chained })
+	switch {
+	case at < 0 || c.Together != "" || c.Shards.Parallel == 1:
+	case c.Shards.Parts > 1:
+		c.Note("labmesh: the tests of %q seem to build on one another: --together file keeps them in one part", cases[at].File)
+	default:
+		c.Note("labmesh: tests that seem to build on one another are not shared out, such as those of %q", cases[at].File)
+	}
+}

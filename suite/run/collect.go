@@ -41,6 +41,7 @@ type collected struct {
 
 	Skipped string `json:"skipped"`
 	Leaves  bool   `json:"leaves"`
+	Chained bool   `json:"chained"`
 	Marked  bool   `json:"marked"`
 
 	Has      []string `json:"has"`
@@ -262,7 +263,7 @@ func readCollected(body io.Reader) (list suite.List, err error) {
 		case len(list.Cases) == casesMax:
 			return suite.List{}, fmt.Errorf("there are more than %d tests: give fewer paths", casesMax)
 		default:
-			list.Cases = append(list.Cases, suite.Case{ID: c.ID, File: c.File, Name: c.Name, Params: c.Params, Skipped: c.Skipped, Marked: c.Marked, Leaves: c.Leaves})
+			list.Cases = append(list.Cases, suite.Case{ID: c.ID, File: c.File, Name: c.Name, Params: c.Params, Skipped: c.Skipped, Marked: c.Marked, Leaves: c.Leaves, Chained: c.Chained})
 		}
 	}
 	switch {

@@ -133,6 +133,7 @@ func (r *runner) all(ctx context.Context) error {
 		return err
 	}
 	cases, wanted := r.choose()
+	r.cfg.noteChained(cases)
 	before := historyOf(cases)
 	start := r.recall(cases, before)
 	r.queue = suite.New(cases, suite.Options{

@@ -295,7 +295,7 @@ class Plugin:
         """Has the report of a tear-down that failed say whose error it is, where tests share the fixture. suite/teardown.go reads that."""
         line, holder = shared_by(item, error)
         if holder is None:
-            report.labmesh_also = line and "\nin teardown: " + line
+            vars(report)["labmesh_also"] = line and "\nin teardown: " + line
             return
         report.labmesh_of = line
         self.stints = self.stints or stints(self.order.all)

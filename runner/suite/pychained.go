@@ -1,0 +1,226 @@
+package suite
+
+import (
+	"io"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"unicode"
+)
+
+// Tests are chained where one reads what an earlier one has left in a variable. Apart they fail, or skip themselves and hide a failure.
+// It is a guess from the text: what a test does by way of a function that it calls is not seen.
+
+const (
+	pySourceMax = 2 << 20 // bytes of a file that are looked at
+	pyLeftMax   = 100     // variables of a file that are followed
+)
+
+var (
+	pyOrders = regexp.MustCompile(`mark\.(incremental\b|dependency\([^)]*depends|depends\(|order\(|run\((order|after))`)
+	pyShared = regexp.MustCompile(`fixture\([^)]*scope ?= ?["'](?:class|module|package|session)[^)]*\)\s+def (\w+)\(`)
+	// pySets has a variable, its attribute if any, and what is done with that.
+	pySets = regexp.MustCompile(`^(self\.__class__|type\(self\)|\w+)(\.\w+)?( ?\+?=[^=]|\[.+?\] ?\+?=[^=]|\.(?:append|add|extend|update)\()`)
+)
+
+// pyFunction is a function or method, with the lines of its body.
+type pyFunction struct {
+	name  string
+	lines []string
+}
+
+// pyFile is what a Python file defines.
+type pyFile struct {
+	functions []*pyFunction
+	lasts     map[string]bool // variables that outlive a test: NAME, and .NAME of a class
+	suites    map[string]bool // what classes of tests are called
+}
+
+// chainedFiles notes on the cases of a list, whose files are below root, where they are chained.
+func chainedFiles(root string, list []collected) []collected {
+	dir, err := os.OpenRoot(root)
+	if err != nil {
+		return list
+	}
+	defer dir.Close()
+	chained := map[string]bool{}
+	for i, one := range list {
+		if _, known := chained[one.File]; !known && strings.HasSuffix(one.File, ".py") {
+			chained[one.File] = pyChained(pySource(dir, one.File))
+		}
+		list[i].Chained = chained[one.File]
+	}
+	return list
+}
+
+// pySource is as much of a file as can be read.
+func pySource(dir *os.Root, name string) string {
+	f, err := dir.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() {
+		return ""
+	}
+	text, _ := io.ReadAll(io.LimitReader(f, pySourceMax))
+	return string(text)
+}
+
+// pyChained reports whether some tests in the text of a file are chained, or marks put them in an order.
+func pyChained(text string) bool {
+	if pyOrders.MatchString(text) {
+		return true
+	}
+	file := readPython(text)
+	var left []string
+	for _, f := range file.functions {
+		if !strings.HasPrefix(f.name, "test") {
+			continue
+		}
+		if slices.ContainsFunc(left, f.reads) {
+			return true
+		}
+		for name, stays := range file.sets(f) {
+			if stays && len(left) < pyLeftMax && !slices.Contains(left, name) && !file.resets(name) {
+				left = append(left, name)
+			}
+		}
+	}
+	return false
+}
+
+func readPython(text string) *pyFile {
+	file := &pyFile{lasts: map[string]bool{"pytest": true}, suites: map[string]bool{"self.__class__": true, "type(self)": true}}
+	for _, m := range pyShared.FindAllStringSubmatch(text, -1) {
+		file.lasts[m[1]] = true
+	}
+	var open *pyFunction
+	depth, class, quotes := 0, "", 0
+	for whole := range strings.Lines(text) {
+		line, quoted := strings.TrimSpace(whole), quotes%2 == 1
+		if quotes += strings.Count(line, `"""`) + strings.Count(line, "'''"); quoted || line == "" || line[0] == '#' || line[0] == ')' {
+			continue
+		}
+		indent := strings.IndexByte(whole, line[0])
+		if open != nil && indent > depth {
+			open.lines = append(open.lines, line)
+			continue
+		}
+		open = nil
+		switch word, rest := firstWord(strings.TrimPrefix(line, "async ")); {
+		case word == "def":
+			name, _ := firstWord(rest)
+			_, body, _ := strings.Cut(rest, "): ")
+			open, depth = &pyFunction{name, []string{body}}, indent
+			file.functions = append(file.functions, open)
+			file.suites[class] = file.suites[class] || indent > 0 && strings.HasPrefix(name, "test")
+		case word == "class":
+			class, _ = firstWord(rest)
+			file.lasts[class] = true
+		case strings.HasPrefix(rest, "=") || strings.HasPrefix(rest, ": "):
+			if indent > 0 {
+				word = "." + word
+			}
+			file.lasts[word] = true
+		}
+	}
+	return file
+}
+
+// sets are the variables that a function changes, and whether that lasts: what is assigned twice counts as set back.
+func (p *pyFile) sets(f *pyFunction) map[string]bool {
+	sets := map[string]bool{}
+	for _, line := range f.lines {
+		word, rest := firstWord(line)
+		if !p.lasts[word] && word != "self" && word != "type" && word != "global" || strings.HasPrefix(rest, ".assert") {
+			continue // the pattern takes long
+		}
+		m := pySets.FindStringSubmatch(line)
+		switch {
+		case word == "global":
+			for _, name := range strings.FieldsFunc(rest, isNoWord) {
+				if f.assigns(name) {
+					sets[name] = true
+				}
+			}
+		case m != nil && (m[3][0] == '[' || m[3][0] == '.'):
+			if name := p.variable(m[1], m[2]); name != "" && !f.assigns(m[1]) {
+				sets[name] = !f.assigns(m[1] + m[2])
+			}
+		case m != nil && m[2] != "" && m[1] != "self" && !f.assigns(m[1]):
+			if name := p.variable(m[1], m[2]); name != "" {
+				_, again := sets[name]
+				sets[name] = !again
+			}
+		}
+	}
+	return sets
+}
+
+// variable is what other tests call a variable or its attribute; "" for one that ends with its test.
+func (p *pyFile) variable(name, attribute string) string {
+	switch {
+	case p.suites[name], name == "self" && p.lasts[attribute]:
+		return attribute
+	case p.lasts[name]:
+		return name + attribute
+	}
+	return ""
+}
+
+// resets reports whether a variable is emptied anywhere, or set around each test.
+func (p *pyFile) resets(name string) bool {
+	return slices.ContainsFunc(p.functions, func(f *pyFunction) bool {
+		around := slices.Contains([]string{"setUp", "tearDown", "setup_method", "teardown_method", "setup_function", "teardown_function"}, f.name)
+		return slices.ContainsFunc(f.lines, func(line string) bool {
+			_, rest, has := strings.Cut(line, name)
+			return has && (around && strings.HasPrefix(rest, " = ") || rest == ".clear()" || strings.HasPrefix(rest, "[:]") || strings.HasPrefix(line, "del "))
+		})
+	})
+}
+
+func (f *pyFunction) assigns(name string) bool {
+	return slices.ContainsFunc(f.lines, func(line string) bool { return pyAssigns(line, name) })
+}
+
+func pyAssigns(line, name string) bool {
+	targets, _, is := strings.Cut(line, "=")
+	return is && strings.Contains(targets, name) && !strings.Contains(targets, "(") && slices.Contains(strings.Split(strings.Trim(strings.ReplaceAll(targets, " ", ""), "+"), ","), name)
+}
+
+// reads reports whether a function names a variable before it has changed that, or made its own of that name.
+func (f *pyFunction) reads(name string) bool {
+	for _, line := range f.lines {
+		if pyNames(line, name) && !strings.HasPrefix(line, "global ") {
+			return !pyAssigns(line, name) && pyNames(line[max(len(pySets.FindString(line))-1, 0):], name)
+		}
+	}
+	return false
+}
+
+func pyNames(line, name string) bool {
+	for {
+		before, after, has := strings.Cut(line, name)
+		if !has {
+			return false
+		}
+		begins := name[0] == '.' || before == "" || isNoWord(rune(before[len(before)-1])) && !strings.HasSuffix(before, ".")
+		if line = after; begins && (after == "" || isNoWord(rune(after[0]))) {
+			return true
+		}
+	}
+}
+
+// firstWord is the name that a line begins with, and what follows the blanks after it.
+func firstWord(line string) (word, rest string) {
+	end := strings.IndexFunc(line, isNoWord)
+	if end < 0 {
+		return line, ""
+	}
+	return line[:end], strings.TrimLeft(line[end:], " ")
+}
+
+func isNoWord(r rune) bool { return r != '_' && !unicode.IsLetter(r) && !unicode.IsDigit(r) }
