@@ -60,17 +60,16 @@ func (s *goSession) crashedTogether(names []string, exit process.Exit, err error
 }
 
 // tooLate is the panic of a goroutine that uses a test which has ended.
-var tooLate = regexp.MustCompile(`(?m)^panic: \w+ in goroutine after ([^\s/]+)\S* has completed.*`)
+var tooLate = regexp.MustCompile(`(?m)^panic: \w+ in goroutine after ([^\s/]+)\S* has completed(?s:.*)`)
 
 // endedByEarlier reports whether the program died of a test that had ended before these, and makes that an error of the package.
 // A retry of the tests that it met would pass.
 func (s *goSession) endedByEarlier(names []string) bool {
-	text := s.printedBy(names)
-	m := tooLate.FindStringSubmatch(text)
+	m := tooLate.FindStringSubmatch(s.printedBy(names))
 	if m == nil || s.tests[m[1]] != nil || s.want[m[1]] == "" || !slices.Contains(s.order, m[1]) {
 		return false
 	}
-	v := verdict{file: s.dirOf, verdict: labmesh.TestError, message: text[strings.Index(text, m[0]):]}
+	v := verdict{file: s.dirOf, verdict: labmesh.TestError, message: m[0]}
 	if s.c.quarantine[s.want[m[1]]] {
 		v.name = m[1] + "/(after its end)" // the quarantine is not to hold for other errors of the package
 	}

@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 
 
 def fixture_line(fixture: "FixtureDef", request: "FixtureRequest") -> str:
-    which = "[%d]" % request.param_index if hasattr(request, "param") else ""
+    which = "[%d]" % getattr(request, "param_index", 0) if hasattr(request, "param") else ""
     return "fixture %s%s of %s\n" % (fixture.argname, which, "the session" if request.node is request.session else request.node.nodeid)
 
 
@@ -18,16 +18,16 @@ def shared_by(item: "Item", error: BaseException) -> "tuple[str, Node | None]":
     """Which fixture could not be torn down, in a line, where tests share it, and the node that holds it. Each interpreter has one of its own.
     Of several the one that the fewest share. No node is named where one of the test's own has failed too."""
     if type(error).__name__ in ("ExceptionGroup", "BaseExceptionGroup"):
-        found = [shared_by(item, one) for one in error.exceptions]
+        found = [shared_by(item, one) for one in getattr(error, "exceptions", ())]
         if not any(holder is None for _, holder in found):
-            return max(found, key=lambda one: len(one[1].listchain()))
+            return max(found, key=lambda one: len(one[1].listchain()) if one[1] else 0)
         for line, _ in found:
             if line:
                 return line, None
     at = error.__traceback__
     while at is not None:
         fixture, request = at.tb_frame.f_locals.get("self"), at.tb_frame.f_locals.get("request")
-        if type(fixture).__name__ == "FixtureDef" and fixture.scope != "function":
+        if fixture is not None and request is not None and type(fixture).__name__ == "FixtureDef" and fixture.scope != "function":
             holder = getattr(request, "node", None)
             if holder in item.listchain()[:-1]:  # else its scope is a class, and the test is in none
                 return fixture_line(fixture, request), holder
@@ -37,7 +37,8 @@ def shared_by(item: "Item", error: BaseException) -> "tuple[str, Node | None]":
 
 def stints(items: "list[Item]") -> "dict[tuple[Item, Node], int]":
     """For each test and each node that holds it, which time the suite has come to that node: tests of others may be in between."""
-    found, times, before = {}, {}, []
+    times: dict[Node, int] = {}
+    found, before = {}, []
     for item in items:
         chain = item.listchain()[:-1]
         for node in chain:
@@ -56,7 +57,7 @@ def excuses(item: "Item") -> bool:
         raise
     except BaseException:  # a condition that is wrong, which is for that test to say
         return False
-    return bool(expected) and expected.raises is None
+    return expected.raises is None if expected else False
 
 
 def takes_down(at: "TracebackType | None") -> bool:
