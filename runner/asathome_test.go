@@ -142,7 +142,7 @@ func TestAFailureOfTheSessionCounts(t *testing.T) {
 	t.Parallel()
 	needPytest(t)
 	b := newBed(t)
-	for status, bad := range map[string]int{"1": 0, "3": 1} {
+	for status, bad := range map[string]int{"session.exitstatus": 0, "1": 1, "3": 1} {
 		tree := map[string]string{"test_a.py": "def test_it(): assert 0\n", "conftest.py": "def pytest_sessionfinish(session): session.exitstatus = " + status + "\n"}
 		c := b.run(t, b.attempt(t, tree, suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_it"), Quarantine: ids("test_a.py::test_it")}))
 		if c.outcome.OK != (bad == 0) || c.result.Errors != bad {
