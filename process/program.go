@@ -170,9 +170,10 @@ func (p *program) stopWith(ctx context.Context) (join func()) {
 	}
 }
 
-// InterruptError, as the cause of the end of a program's context, has it asked to end as by Ctrl-C.
+// InterruptError, as the cause of the end of a program's context, has it asked to end by another signal than usual.
 type InterruptError struct {
 	Why    error
+	Signal syscall.Signal
 	Within time.Duration // in place of its grace
 }
 
@@ -184,7 +185,7 @@ func (e InterruptError) Unwrap() error { return e.Why }
 func (p *program) stop(ctx context.Context) {
 	asks, grace := p.asks, p.grace
 	if interrupt, ok := errors.AsType[InterruptError](context.Cause(ctx)); ok {
-		asks, grace = syscall.SIGINT, interrupt.Within
+		asks, grace = interrupt.Signal, interrupt.Within
 	}
 	p.rouse()
 	if !p.signalGroup(asks) {

@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"syscall"
 	"time"
 
 	"github.com/labmesh/labmesh/process"
@@ -128,7 +129,7 @@ type ended struct {
 
 // interrupt asks the program to end as Ctrl-C does.
 func (l *launched) interrupt(why error) {
-	l.stop(process.InterruptError{Why: why, Within: tearDownMax})
+	l.stop(process.InterruptError{Why: why, Signal: syscall.SIGINT, Within: tearDownMax})
 }
 
 func (c *chunk) launch(ctx context.Context, p worker.Program) *launched {
@@ -183,12 +184,20 @@ func (c *chunk) supervise(ctx context.Context, l *launched, path string, w watch
 				failed = errTooMuch
 			}
 			if failed != nil || c.clashed() || w.look(now) {
-				l.stop(errKilled)
+				l.stop(killing(w))
 				work.none()
 			}
 			work.look()
 		}
 	}
+}
+
+// killing is the cause by which the program of a watcher is ended.
+func killing(w watcher) error {
+	if r, ok := w.(*goRun); ok && r.now().late != nil && r.now().built {
+		return errQuit
+	}
+	return errKilled
 }
 
 var (

@@ -57,6 +57,35 @@ func TestAGoPackageEnds(t *testing.T) {
 	}
 }
 
+// TestAGoTestWaitsForItsTurnInPeace, while B has the only one. B is never late here.
+func TestAGoTestWaitsForItsTurnInPeace(t *testing.T) {
+	t.Parallel()
+	for events, late := range map[string]bool{
+		"run A/x,pause A/x":                                   false,
+		"run A/g,run A/g/x,pause A/g/x":                       false,
+		"run A/g,run A/g/x,pause A/g/x,cont A/g/x,pass A/g/x": false,
+		"run A/x,pause A/x,cont A/x":                          true,
+		"run A/x,pause A/x,run A/y":                           true,
+		"run A/x,pause A/x,pass B":                            true,
+		"run A/x,pass A/x":                                    true,
+	} {
+		ch, _ := quietIn(t, t.TempDir(), Config{Framework: Go, Cases: []string{".::A", ".::B"}, CaseTimeout: 60})
+		must.Do(t, ch.a.Share(ownDir))
+		s := newGoSession(newGoChunk(ch), ".", ch.conf.Cases)
+		s.events = ch.file("events")
+		s.event(goEvent{Action: "run", Test: "B"})
+		s.tests["B"].told = true
+		for event := range strings.SplitSeq("run A,"+events, ",") {
+			action, test, _ := strings.Cut(event, " ")
+			s.event(goEvent{Action: action, Test: test})
+		}
+		s.look(time.Unix(0, 0))
+		if s.look(time.Unix(61, 0)); s.tests["A"].told != late {
+			t.Errorf("after %s it is late: %v", events, !late)
+		}
+	}
+}
+
 // TestPackagesWithoutTestsAreBuiltInPeace, one after the other, however short the time of a test is.
 func TestPackagesWithoutTestsAreBuiltInPeace(t *testing.T) {
 	t.Parallel()

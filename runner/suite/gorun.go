@@ -205,7 +205,7 @@ func (r *goRun) line(line []byte) {
 		return
 	}
 	s := r.now()
-	if i := slices.IndexFunc(r.all, func(s *goSession) bool { return s.pkg == e.Package }); i >= 0 {
+	if i := slices.IndexFunc(r.all, func(s *goSession) bool { return s.pkg == e.Package }); i >= 0 && s.late == nil {
 		s = r.all[i]
 	}
 	if s.began.IsZero() {
@@ -237,7 +237,7 @@ func (r *goRun) cancel(l *launched, why error) { r.interrupt = func() { l.interr
 // interrupted it gives the failures: to run them again would be a retry that nobody has asked for.
 func (r *goRun) stopped(exit process.Exit) {
 	for _, s := range r.all {
-		if s.clean && s.over {
+		if s.clean && s.over || s.late != nil {
 			s.conclude(exit, nil)
 		} else if retries := s.repeats.again && s.repeats.main; r.interrupted && !retries {
 			s.repeats.keepFailures()
@@ -251,7 +251,7 @@ func (r *goRun) conclude(exit process.Exit, err error) (alone []string) {
 	for _, s := range r.all {
 		if len(r.all) > 1 {
 			alone = append(alone, s.dirOf)
-			if !s.over && !s.built || unbuilt.MatchString(s.said.why()) {
+			if !s.over && !s.built && s.late == nil || unbuilt.MatchString(s.said.why()) {
 				continue // Go did not come to it, or does not say which errors are its
 			}
 		}

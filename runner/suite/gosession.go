@@ -52,7 +52,7 @@ type goSession struct {
 	order []string // of tests
 	clean bool     // all tests ran to their end
 	panic bool     // a test is known to have ended the program
-	late  string
+	late  *goHang
 	ended int
 }
 
@@ -77,6 +77,10 @@ func (s *goSession) event(e goEvent) {
 	if e.Action == "fail" || e.Action == goTimeout || e.Action == "pass" && e.Test == "" {
 		s.c.log.flush() // what was printed may explain a verdict
 	}
+	if s.late != nil {
+		s.late.add(e.Output)
+		return
+	}
 	if e.Action == "build-output" {
 		addTo(s.said.builds, e.ImportPath, e.Output)
 		return
@@ -94,9 +98,8 @@ func (s *goSession) event(e goEvent) {
 			s.c.startTook(s.dirOf, e.Time.Sub(s.began))
 		}
 		s.built = true
-		s.tests[top] = &goTest{from: s.c.log.at, texts: map[string]*keepEnds{}, open: map[string]bool{}}
+		s.tests[top] = &goTest{from: s.c.log.at, texts: map[string]*keepEnds{}, open: map[string]bool{}, forks: map[string]bool{}}
 		s.order = append(s.order, top)
-	case s.late != "":
 	case s.tests[top] != nil:
 		s.ofTest(s.tests[top], top, e)
 	case e.Action == "fail" && e.Test == top:
@@ -140,7 +143,7 @@ func (s *goSession) ofTest(t *goTest, top string, e goEvent) {
 		}
 	case "cont":
 		if e.Test == top {
-			t.paused, t.since = false, time.Time{}
+			t.paused, t.spent, t.since = false, 0, time.Time{}
 		} else if t.forked.IsZero() {
 			t.forked = e.Time
 		}
@@ -249,6 +252,7 @@ func (s *goSession) say(v verdict) {
 // returns those of which it cannot tell which ended it: they are to run alone.
 func (s *goSession) conclude(exit process.Exit, err error) (alone []string) {
 	defer s.release()
+	s.hung()
 	var under []string // way
 	for _, name := range s.order {
 		s.findEnd(name)
@@ -260,7 +264,7 @@ func (s *goSession) conclude(exit process.Exit, err error) (alone []string) {
 	case s.repeats.stray != nil && !s.passed && !s.c.halted:
 		s.endedByStray(under, *s.repeats.stray)
 		return nil
-	case s.late != "" || s.panic || s.c.halted:
+	case s.late != nil || s.panic || s.c.halted:
 		return nil // what was under way besides is to run again
 	case len(under) > 0 && s.endedByEarlier(under):
 		return nil // the same
@@ -332,7 +336,7 @@ func (s *goSession) all(v verdict) {
 
 // how says in words how Go ended.
 func (s *goSession) how(exit process.Exit) string {
-	if s.late != "" {
+	if s.late != nil {
 		return "it was ended, as it took too long"
 	}
 	return ending(exit, nil)

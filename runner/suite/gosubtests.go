@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -11,8 +12,9 @@ import (
 
 // goTest is a test at the top of a package that has begun.
 type goTest struct {
-	since  time.Time // when it was seen to run; zero while it is paused
-	told   bool      // the supervisor has written that it ran past its timeout
+	since  time.Time     // when it was last looked at
+	spent  time.Duration // of its timeout
+	told   bool          // the supervisor has written that it ran past its timeout
 	paused bool
 	from   int64 // where its output begins in the log
 	texts  map[string]*keepEnds
@@ -20,6 +22,7 @@ type goTest struct {
 	panics bool            // its program panicked in it
 	subs   []verdict       // of its subtests
 	open   map[string]bool // subtests that run now
+	forks  map[string]bool // the test and subtests that have parallel subtests within them
 	forked time.Time       // when its first parallel subtest went on
 }
 
@@ -31,6 +34,41 @@ func (t *goTest) follow(e goEvent) {
 	case "pause", "pass", "fail", "skip":
 		delete(t.open, e.Test)
 	}
+	if e.Action == "pause" {
+		for name := range around(e.Test) {
+			t.forks[name] = true
+		}
+	}
+}
+
+// around are the names of all that a subtest may be in.
+func around(name string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for at := range len(name) {
+			if name[at] == '/' && !yield(name[:at]) {
+				return
+			}
+		}
+	}
+}
+
+// waits reports whether the test seems to do nothing but wait for a turn: for its parallel subtests, or to go on after them.
+func (t *goTest) waits(top string) bool {
+	for name := range t.open {
+		if !t.forks[name] {
+			return false
+		}
+	}
+	return t.forks[top]
+}
+
+// count adds the time since the last look, unless the test has waited, and returns how much it has spent.
+func (t *goTest) count(now time.Time, waited bool) time.Duration {
+	if !waited && !t.since.IsZero() {
+		t.spent += now.Sub(t.since)
+	}
+	t.since = now
+	return t.spent
 }
 
 // within names the innermost subtests that run, for the end of a sentence; "" where none do, or too many to tell anything.
@@ -38,8 +76,8 @@ func (t *goTest) within() string {
 	const most = 4
 	inner := maps.Clone(t.open)
 	for name := range t.open {
-		for at := strings.LastIndexByte(name, '/'); at >= 0; at = strings.LastIndexByte(name[:at], '/') {
-			delete(inner, name[:at])
+		for outer := range around(name) {
+			delete(inner, outer)
 		}
 	}
 	if len(inner) == 0 || len(inner) > most {

@@ -3,6 +3,7 @@ package suite
 import (
 	"encoding/json"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/labmesh/labmesh"
@@ -30,34 +31,33 @@ func aroundMax(conf *Config) time.Duration {
 // timeout takes the word that a test ran past its timeout.
 func (s *goSession) timeout(top string) {
 	t := s.tests[top]
-	if t == nil || t.paused || s.late != "" {
+	if t == nil || t.paused || s.late != nil {
 		return // it ended just in time
 	}
-	s.late = top
 	text := t.text()
 	v := verdict{file: s.dirOf, name: top, verdict: labmesh.TestTimeout, seconds: s.c.conf.CaseTimeout, log: span(output.Stdout, t.from, s.c.log.at),
 		message: fmt.Sprintf("it ran past its timeout of %g s%s\n%s", s.c.conf.CaseTimeout, t.within(), text)}
-	s.finish(t, top, v)
+	s.late = &goHang{test: top, verdict: v}
 }
 
 // look has a program killed whose test runs for too long, or that is at no test for too long.
 func (s *goSession) look(now time.Time) (kill bool) {
 	s.c.log.flush()
-	if s.late != "" {
+	if s.late != nil {
 		return true
 	}
 	s.lookAround(now)
 	if s.c.conf.CaseTimeout == 0 || len(s.want) == 0 {
 		return false
 	}
+	busy := false // else one that seems to wait may hang, after it has made its subtests
 	for name, t := range s.tests {
-		switch {
-		case t.paused || t.told:
-		case t.since.IsZero():
-			t.since = now
-		case now.Sub(t.since) > caseTimeout(&s.c.conf):
+		busy = busy || !t.paused && !t.waits(name)
+	}
+	for name, t := range s.tests {
+		if t.count(now, t.paused || busy && t.waits(name)) > caseTimeout(&s.c.conf) && !t.told && !t.paused {
 			t.told = s.tell(name)
-			return false
+			break
 		}
 	}
 	return false
@@ -104,10 +104,9 @@ func (s *goSession) atTest() bool {
 
 // overdue takes the word that no test ran for too long.
 func (s *goSession) overdue() {
-	if s.late != "" || s.atTest() {
+	if s.late != nil || s.atTest() {
 		return // it went on just in time
 	}
-	s.late = s.dirOf + " "
 	s.release()
 	v := verdict{file: s.dirOf, verdict: labmesh.TestTimeout, log: span(output.Stdout, 0, s.c.log.at)}
 	most := aroundMax(&s.c.conf)
@@ -120,9 +119,22 @@ func (s *goSession) overdue() {
 		v.message = fmt.Sprintf("TestMain of %s, or what is set up before it, did not come to the tests within %s", s.dirOf, most)
 	}
 	v.message += "\n" + s.said.text.String()
-	if s.ended > 0 {
-		s.say(v)
+	s.late = &goHang{verdict: v}
+}
+
+// hung gives the verdict on what has run out of time, if anything has, once its program has ended.
+func (s *goSession) hung() {
+	if s.late == nil {
 		return
 	}
-	s.all(v)
+	v, top := s.late.verdict, s.late.test
+	v.message = strings.TrimSpace(strings.TrimSpace(v.message) + "\n" + s.late.stacks())
+	switch {
+	case top != "":
+		s.finish(s.tests[top], top, v)
+	case s.ended > 0:
+		s.say(v)
+	default:
+		s.all(v)
+	}
 }

@@ -1,0 +1,81 @@
+package suite
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/labmesh/labmesh/process"
+)
+
+// Limits on the stacks of a program that hangs. The log has all of them.
+const (
+	dumpBytesMax = 8 << 20
+	stacksMax    = 4
+)
+
+// errQuit has a test program print its goroutines as it ends. Go itself outlives the signal, and passes that on.
+var errQuit = process.InterruptError{Why: errKilled, Signal: syscall.SIGQUIT, Within: 2 * time.Second}
+
+var (
+	goroutineLine = regexp.MustCompile(`^(goroutine \d+ )(?:gp=.*? )?(\[.*\]:)\n`)
+	// goFrame is a function and its place, without arguments and addresses.
+	goFrame = regexp.MustCompile(`(?m)^(\S.*?)(?:\([^()\n]*\)| in goroutine \d+)?\n\t(.+:\d+)`)
+	goOwn   = regexp.MustCompile(`^(created by )?(runtime\.|internal/|testing\.|main\.main$)`)
+)
+
+// goHang is a program that has run out of time. Its verdict waits for its stacks.
+type goHang struct {
+	test    string // at the top; "" where none ran
+	verdict verdict
+	dump    strings.Builder
+}
+
+// add takes what the program has printed since.
+func (h *goHang) add(output string) {
+	if h.dump.Len() < dumpBytesMax {
+		h.dump.WriteString(output)
+	}
+}
+
+// stacks are those that say most: of the test, of others that run, then of other code in test files. Tests that wait for their turn are left out.
+func (h *goHang) stacks() string {
+	var own, tests, others []string
+	seen := map[string]bool{}
+	for block := range strings.SplitSeq(h.dump.String(), "\n\n") {
+		head := goroutineLine.FindStringSubmatch(block)
+		if head == nil || strings.Contains(block, "\ntesting.(*T).Parallel(") || strings.Contains(block, "\ntesting.(*T).Run(") {
+			continue
+		}
+		frames := framesOf(block)
+		if frames == "" || seen[frames] {
+			continue
+		}
+		seen[frames] = true
+		runs := strings.Contains(block, "\ntesting.tRunner(")
+		named := strings.Contains(frames, "."+h.test+"\n") || strings.Contains(frames, "."+h.test+".func")
+		switch stack := head[1] + head[2] + frames; {
+		case runs && named, head[1] == "goroutine 1 " && !strings.Contains(block, "\ntesting.runTests("):
+			own = append(own, stack)
+		case runs && head[1] != "goroutine 1 ":
+			tests = append(tests, stack)
+		case strings.Contains(frames, "_test.go:"):
+			others = append(others, stack)
+		}
+	}
+	all := slices.Concat(own, tests, others)
+	return strings.Join(all[:min(len(all), stacksMax)], "\n\n")
+}
+
+// framesOf are the calls in the stack of a goroutine, without those of the runtime and of package testing.
+func framesOf(stack string) string {
+	var frames strings.Builder
+	for _, m := range goFrame.FindAllStringSubmatch(stack, -1) {
+		if !goOwn.MatchString(m[1]) {
+			frames.WriteString("\n" + m[1] + "\n\t" + m[2])
+		}
+	}
+	return frames.String()
+}
