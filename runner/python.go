@@ -14,6 +14,7 @@ import (
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/internal/portable"
+	"github.com/labmesh/labmesh/runner/suite"
 	"github.com/labmesh/labmesh/worker"
 )
 
@@ -161,8 +162,8 @@ var (
 	wantsPytest     = regexp.MustCompile(`(?m)^\s*(import|from)\s+pytest\b|^(async )?def test|^class Test`)
 )
 
-// choose decides how a Python file, or a directory of them, is run. One named
-// as a test needs pytest, or unittest where it is written for that.
+// choose decides how a Python file, or a directory of them, is run. One that is named as a test, or only
+// defines tests, needs pytest, or unittest where it is written for that.
 func (p *pythons) choose(ctx context.Context, file, node string, args []string) (how, error) {
 	info, err := os.Stat(file)
 	if err != nil {
@@ -172,7 +173,9 @@ func (p *pythons) choose(ctx context.Context, file, node string, args []string) 
 	if info.IsDir() {
 		dir, base = file, "."
 	}
-	named := node != "" || info.IsDir() || strings.HasPrefix(base, "test_") || strings.HasSuffix(base, "_test.py")
+	text := head(file)
+	defines := suite.OnlyDefinesTests(text)
+	named := defines || node != "" || info.IsDir() || strings.HasPrefix(base, "test_") || strings.HasSuffix(base, "_test.py")
 	env := []string{"PYTHONDONTWRITEBYTECODE=1", "PYTHONUNBUFFERED=1"}
 	if named {
 		if py := p.withPytest(ctx); py != "" {
@@ -181,36 +184,32 @@ func (p *pythons) choose(ctx context.Context, file, node string, args []string) 
 				target += "::" + node
 			}
 			all := append([]string{"-m", "pytest", "-p", "no:cacheprovider", "--color=no"}, args...)
-			return how{runnerPytest, worker.Program{Name: py, Args: append(all, target), Dir: dir, Env: env}}, nil
+			return how{runner: runnerPytest, program: worker.Program{Name: py, Args: append(all, target), Dir: dir, Env: env}}, nil
 		}
 	}
 	py, err := p.plain(ctx)
 	if err != nil {
 		return how{}, err
 	}
-	text := ""
-	if !info.IsDir() {
-		text = head(file)
-	}
 	switch {
-	case named && node == "" && !info.IsDir() && importsUnittest.MatchString(text):
-		return how{runnerUnittest, worker.Program{Name: py, Args: append([]string{"-m", "unittest", base}, args...), Dir: dir, Env: env}}, nil
-	case named && (node != "" || info.IsDir() || wantsPytest.MatchString(text)):
+	case named && node == "" && !info.IsDir() && !suite.HasTestFunctions(text) && (importsUnittest.Match(text) || defines && !wantsPytest.Match(text)):
+		return how{runner: runnerUnittest, program: worker.Program{Name: py, Args: append([]string{"-m", "unittest", base}, args...), Dir: dir, Env: env}}, nil
+	case named && (node != "" || info.IsDir() || wantsPytest.Match(text)):
 		return how{}, &problem{labmesh.CauseProgram, fmt.Sprintf(
 			"%s needs pytest, and no python3 of this machine has it (asked: %s): install it (apt-get install python3-pytest), or name one that has it in LABMESH_PYTHON where the node is started",
 			file, strings.Join(p.candidates, ", "))}
 	}
-	return how{runnerPython, worker.Program{Name: py, Args: append([]string{base}, args...), Dir: dir, Env: env}}, nil
+	return how{runner: runnerPython, program: worker.Program{Name: py, Args: append([]string{base}, args...), Dir: dir, Env: env}}, nil
 }
 
 // head is the beginning of a file.
-func head(file string) string {
+func head(file string) []byte {
 	f, err := os.Open(file)
 	if err != nil {
-		return ""
+		return nil
 	}
 	defer f.Close()
 	buf := make([]byte, headBytesMax)
 	n, _ := f.Read(buf)
-	return string(buf[:n])
+	return buf[:n]
 }

@@ -271,6 +271,9 @@ func TestGoTests(t *testing.T) {
 		"a_test.go":   "package x\n\nimport \"testing\"\n\nfunc TestA(t *testing.T) {}\n",
 		"b_test.go":   "package x\n\nimport \"testing\"\n\nfunc TestB(t *testing.T) { t.Error(\"as asked\") }\n",
 		"new_test.go": "package x\n",
+		"tag_test.go": "//go:build slow\n\npackage x\n\nimport \"testing\"\n\nfunc TestT(t *testing.T) { t.Fail() }\n",
+		"m_test.go":   "package x\n\nimport \"testing\"\n\nfunc TestM(t *testing.T) {}\nfunc TestMain(t *testing.T) { t.Fail() }\n",
+		"e_test.go":   "package x\n\nfunc Example() {}\n",
 	})
 	b := newBench(t)
 	if o, r := b.run(t, test(dir+"/a_test.go", "-v")); !o.OK || r.Runner != "go test" || !strings.Contains(r.Stdout, "--- PASS: TestA") {
@@ -279,8 +282,10 @@ func TestGoTests(t *testing.T) {
 	if o, r := b.run(t, test(dir)); o.OK || o.Cause != labmesh.CauseExit || !strings.Contains(r.Stdout, "as asked") {
 		t.Errorf("%+v %+v", o, r)
 	}
-	if o, _ := b.run(t, test(dir+"/new_test.go")); o.OK || !strings.Contains(o.Error, "no tests") {
-		t.Errorf("%+v", o)
+	for file, says := range map[string]string{"new": "no tests", "tag": "needs -tags", "m": "tests failed", "e": ""} {
+		if o, _ := b.run(t, test(dir+"/"+file+"_test.go")); o.OK != (says == "") || !strings.Contains(o.Error, says) {
+			t.Errorf("%s: %+v", file, o)
+		}
 	}
 }
 

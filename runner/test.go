@@ -1,12 +1,10 @@
 package runner
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"go/ast"
-	"go/parser"
-	"go/token"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -41,6 +39,7 @@ func (t *Test) HasPytest(python string) { t.python.know(asksPytest, python) }
 type how struct {
 	runner  string // its name, for the result
 	program worker.Program
+	tests   []string // those of a Go file, which it is to run
 }
 
 // Run runs the test file of a test task, or its chunk of a suite.
@@ -82,6 +81,9 @@ func (t *Test) Run(ctx context.Context, a worker.Attempt) labmesh.Outcome {
 		r.Summary = pytestSummary(a.Output.Excerpt(output.Stdout).Text)
 	}
 	o := conclude(ctx, a, exit, r)
+	if o.OK && len(h.tests) > 0 && goRanNone.MatchString(a.Output.Excerpt(output.Stdout).Text) {
+		o.OK, o.Cause, o.Error = false, labmesh.CauseExit, "Go ran no test of the file: it is for another platform, or needs -tags in test_args"
+	}
 	return t.explain(h.runner, o, exit.Code, a)
 }
 
@@ -137,7 +139,7 @@ func (t *Test) choose(ctx context.Context, py *pythons, c labmesh.TestConfig, ro
 	case strings.HasSuffix(base, ".py"):
 		return py.choose(ctx, file, node, c.TestArgs)
 	case info.Mode()&0o111 != 0:
-		return how{runnerProgram, worker.Program{Name: file, Args: c.TestArgs, Dir: dir}}, nil
+		return how{runner: runnerProgram, program: worker.Program{Name: file, Args: c.TestArgs, Dir: dir}}, nil
 	}
 	return how{}, &problem{labmesh.CauseProgram, fmt.Sprintf("config: test_file: %s is no Go test, no Python file and not executable: say what runs it with --command (`labmesh test --help`)", file)}
 }
@@ -167,29 +169,26 @@ func goTest(dir, file string, args []string) (how, error) {
 		return slices.Contains([]string{"run", "test.run", "bench", "fuzz", "list"}, name) && f[0] == '-'
 	})
 	all := []string{"test", "-count=1"}
+	var names []string
 	if file != "" && !own {
-		names, err := testsIn(file)
-		if err != nil {
+		var err error
+		if names, err = testsIn(file); err != nil {
 			return how{}, err
 		}
 		all = append(all, "-run=^("+strings.Join(names, "|")+")$")
 	}
 	all = append(append(append(all, flags...), "."), rest...)
-	return how{runnerGo, worker.Program{Name: "go", Args: all, Dir: dir}}, nil
+	return how{runner: runnerGo, program: worker.Program{Name: "go", Args: all, Dir: dir}, tests: names}, nil
 }
 
 // testsIn lists the functions that `go test` would run of a file.
 func testsIn(file string) ([]string, error) {
-	f, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
+	names, err := suite.GoTests(filepath.Dir(file), []string{filepath.Base(file)})
 	if err != nil {
 		return nil, &problem{labmesh.CauseExit, fmt.Sprintf("the test file does not compile: %v", err)}
 	}
-	var names []string
-	for _, d := range f.Decls {
-		fn, ok := d.(*ast.FuncDecl)
-		if ok && fn.Recv == nil && testName.MatchString(fn.Name.Name) && fn.Name.Name != "TestMain" {
-			names = append(names, fn.Name.Name)
-		}
+	if len(names) == 0 && bytes.Contains(head(file), []byte("\nfunc Example")) {
+		return nil, nil // Go only compiles those without an output
 	}
 	if len(names) == 0 {
 		return nil, &problem{labmesh.CauseExit, fmt.Sprintf("no tests were found in %s", file)}
@@ -198,7 +197,7 @@ func testsIn(file string) ([]string, error) {
 }
 
 var (
-	testName   = regexp.MustCompile(`^(Test|Example|Fuzz)([^a-z]|$)`)
+	goRanNone  = regexp.MustCompile(`\[no (tests to run|test files)\]\n$`)
 	pytestLine = regexp.MustCompile(`^=* ?((?:\d+ [a-z]+, )*\d+ (?:passed|failed|errors?|skipped|deselected|xfailed|xpassed|warnings?)\b.*?|no tests ran.*?) ?=*$`)
 )
 

@@ -190,17 +190,37 @@ async def run_test(job: Job) -> dict[str, Any]:
     return await _verdict(job, argv, place, runner=runner, umask=_umask(config.get("umask", "")))
 
 
+# What a Python file is, by its text; runner/suite/pysigns.go has the same.
+_NO_CODE = re.compile(r"""#.*|(?s:"{3}.*?"{3}|'{3}.*?'{3})""")
+_ACTS = re.compile(r"^(assert\b|raise\b|for |while |with |\w+\(|[\w.()]+\.(main|run)\w*\()|sys\.exit\(|__main__", re.MULTILINE)
+_DEFINES = re.compile(r"^(async )?def test_|^class .*Test.*:(?s:.*)\bdef test", re.MULTILINE)
+_FUNCTIONS = re.compile(r"^(async )?def test_(?!main\(|suite\()\w*\(\)", re.MULTILINE)
+_CODE_CHARS_MAX = 1 << 20
+
+
+def _code(file: Path) -> str:
+    """The text of a Python file, without comments and long strings."""
+    if not file.is_file() or not os.access(file, os.R_OK):
+        return ""
+    with file.open(encoding="utf-8", errors="replace") as text:
+        return _NO_CODE.sub("", text.read(_CODE_CHARS_MAX))
+
+
 def choose(file: Path, node: str, args: list[str]) -> tuple[str, list[str]]:
     """How a test file is run: the name of what runs it, and the command."""
     python = os.environ.get("LABMESH_PYTHON") or sys.executable
     named = bool(node) or file.is_dir() or file.name.startswith("test_") or file.name.endswith("_test.py")
     if file.suffix == ".py" or file.is_dir():
         base = "." if file.is_dir() else file.name
+        code = _code(file)
+        named = named or bool(_DEFINES.search(code) and not _ACTS.search(code))  # as a program it would pass, whatever its tests say
         if named and importlib.util.find_spec("pytest"):
             target = f"{base}::{node}" if node else base
             return "pytest", [python, "-m", "pytest", "-p", "no:cacheprovider", "--color=no", *args, target]
         if file.is_dir():
             return "unittest", [python, "-m", "unittest", "discover", *args]
+        if named and not node and _FUNCTIONS.search(code):
+            raise TaskError(f"{file} has tests that unittest passes over: install pytest for this worker", cause="program")
         if named:
             target = f"{file.stem}.{node.replace('::', '.')}" if node else file.name
             return "unittest", [python, "-m", "unittest", target, *args]
