@@ -388,3 +388,17 @@ class T(unittest.TestCase):
 		t.Errorf("%v", c.cases)
 	}
 }
+
+func TestUnittestTakesTestsInTheOrderOfTheirNames(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "python3")
+	const cases = "import unittest\nclass T(unittest.TestCase):\n    def test_1(self): pass\n    def test_2(self): pass\n"
+	const named = "test_a.py::T::test_2 test_b.py::T::test_1 test_a.py::T::test_1"
+	var got []string
+	for _, one := range runChunk(t, map[string]string{"test_a.py": cases, "test_b.py": cases}, suite.Config{Framework: suite.Unittest, Collect: true, Paths: ids(named)}).collected {
+		got = append(got, one.ID)
+	}
+	if strings.Join(got, " ") != named {
+		t.Error(got)
+	}
+}

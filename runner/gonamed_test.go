@@ -70,3 +70,16 @@ func TestA(t *testing.T) {
 		got.want(t, ".::TestA/"+name, "passed", "")
 	}
 }
+
+func TestTheTestsOfAnOverlayAreCollected(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	const head = "package a\nimport \"testing\"\n"
+	got := runChunk(t, map[string]string{
+		"go.mod": "module m\n", "o.json": `{"Replace": {"./a/a_test.go": "other", "a/b_test.go": "more"}}`,
+		"a/a_test.go": head + "func TestOld(*testing.T) {}", "other": head + "func TestOther(*testing.T) {}", "more": head + "func TestMore(*testing.T) {}",
+	}, suite.Config{Framework: suite.Go, Collect: true, Args: ids("-overlay o.json")}).collected
+	if len(got) != 2 || got[0].ID != "./a::TestOther" || got[1].ID != "./a::TestMore" {
+		t.Errorf("%+v", got)
+	}
+}

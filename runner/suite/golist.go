@@ -142,8 +142,11 @@ func (c *goChunk) listGo(ctx context.Context, n int, m *goAsked) (list []collect
 		list = m.empty(packages)
 	}
 	collide(packages)
+	home := filepath.Join(c.a.Work(), filepath.FromSlash(m.home))
+	overlay := ReadGoOverlay(pathFrom(home, GoValue(c.conf.Args, "overlay")))
 	for _, p := range packages {
-		names, state, err := readGoTests(filepath.Join(c.a.Work(), filepath.FromSlash(p.at)), slices.Concat(p.TestGoFiles, p.XTestGoFiles))
+		dir := filepath.Join(c.a.Work(), filepath.FromSlash(p.at))
+		names, state, err := readGoTests(dir, overlay.files(home, dir, slices.Concat(p.TestGoFiles, p.XTestGoFiles)))
 		if p.misnamed() {
 			list = append(list, collected{ID: p.at, File: clipName(p.at), Error: c.message(p.Error.Err)})
 			continue
@@ -164,7 +167,7 @@ func (c *goChunk) listGo(ctx context.Context, n int, m *goAsked) (list []collect
 			top, _, _ := strings.Cut(name, "/")
 			one := collected{ID: p.at + "::" + name, File: clipName(p.at), Name: clipName(name), Leaves: state.leaving[top], Chained: chained}
 			if !slices.Contains(names, top) {
-				one.Error = "there is no such test in " + p.at
+				one.Error = fmt.Sprintf("there is no such test in %s: %s is mistyped, or its file needs other tags (-- -tags)", p.at, clipName(top))
 			} else if !c.flags.chosen(top) {
 				continue
 			}

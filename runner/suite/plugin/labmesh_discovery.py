@@ -139,27 +139,26 @@ class Entry:
 
 
 def collect(plan, events, opts):
-    """An entry for each test that the paths of the plan name."""
-    seen_files, taken = set(), set()
+    """An entry for each test that the paths of the plan name, in their order."""
+    files, taken = {}, set()
     unittest.defaultTestLoader.testNamePatterns = [p if "*" in p else "*%s*" % p for p in opts.patterns] or None
     paths = helpers.paths_of(plan, events)
     starts = [at if os.path.isdir(at) else os.path.dirname(at) for at in (os.path.normpath(place(path.partition("::")[0])) for path in paths)]
     for path in paths:
         for file in walk(path.partition("::")[0], opts.pattern, opts.discover):
-            if file in seen_files:
-                continue
-            seen_files.add(file)
-            events.write("importing", id=file)
-            found = []
-            try:
-                found = list(chosen(load(file, starts), file, paths, opts.pattern, events))
-            except unittest.SkipTest as e:
-                helpers.say_skipped(events, plan.get("share"), file, str(e))
-            except KeyboardInterrupt:
-                raise
-            except BaseException:
-                events.write("error", id=file, text=helpers.clip(traceback.format_exc()))
-            for test, name, suites in found:
+            if file not in files:
+                events.write("importing", id=file)
+                files[file] = {}  # its tests, by the path at which they have their turn
+                try:
+                    for by, *one in list(chosen(load(file, starts), file, paths, opts.pattern, events)):
+                        files[file].setdefault(by if "::" in by else path, []).append(one)
+                except unittest.SkipTest as e:
+                    helpers.say_skipped(events, plan.get("share"), file, str(e))
+                except KeyboardInterrupt:
+                    raise
+                except BaseException:
+                    events.write("error", id=file, text=helpers.clip(traceback.format_exc()))
+            for test, name, suites in files[file].pop(path, ()):
                 if id(test) in taken:  # each run of it has a verdict
                     test = copy.copy(test)
                 taken.add(id(test))
@@ -167,8 +166,8 @@ def collect(plan, events, opts):
 
 
 def chosen(module: ModuleType, file: str, paths: "list[str]", pattern: str, events: helpers.Events) -> "Iterator[tuple]":
-    """The tests of a module that the paths name, each with its name and its suites. For a name that is not among them unittest is
-    asked: it also takes a method that does not begin with test, and a class that load_tests leaves out."""
+    """The tests of a module that the paths name, each with the first such path, its name and its suites. For a name that is not among
+    them unittest is asked: it also takes a method that does not begin with test, and a class that load_tests leaves out."""
     found, package = tests_of(module, file, pattern)
     seen: dict[str, int] = {}
     used, paths = set(), [path for path in paths if named(path.partition("::")[0], file, "")]
@@ -182,7 +181,7 @@ def chosen(module: ModuleType, file: str, paths: "list[str]", pattern: str, even
         by = [path for path in paths if named(path, file, name)]
         if by:
             used.update(by)
-            yield test, name, suites
+            yield by[0], test, name, suites
     for path in dict.fromkeys(paths):
         at, _, node = path.partition("::")
         if node and os.path.normpath(at) == file and path not in used:
@@ -190,7 +189,7 @@ def chosen(module: ModuleType, file: str, paths: "list[str]", pattern: str, even
                 if unloaded(test):
                     events.write("error", id="%s::%s" % (file, node), text="there is no such test in %s: %s" % (file, test._exception))
                 else:
-                    yield test, name_of(file, test, seen, package), suites
+                    yield path, test, name_of(file, test, seen, package), suites
 
 
 def named(path, file, name):
