@@ -41,6 +41,11 @@ func (f *testFlags) goArgs(a *app, p *testPlan) error {
 			return usagef("-coverprofile=%s: there is no directory %s", cover.Profile, filepath.Dir(cover.Profile))
 		}
 	}
+	for name := range chunks.ReadGoOverlay(chunks.GoValue(p.Args, "overlay")) {
+		if strings.HasPrefix(name, p.Root+string(filepath.Separator)) {
+			return usagef("-overlay: workers have %s in another place, and would not replace it: give its path from the root of the module", printable(name))
+		}
+	}
 	here, err := os.Getwd()
 	if err != nil {
 		return nil

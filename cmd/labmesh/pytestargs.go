@@ -181,17 +181,24 @@ func (f *testFlags) junitOfPytest(file string) error {
 
 // readSettings reads the configuration of pytest that its arguments name, or that it finds.
 func (p *testPlan) readSettings() {
-	var file string
-	var overrides []string
-	for _, w := range pytestWords(p.Args) {
+	file, overrides := pytestConfig(p.Args)
+	if file != "" {
+		file = p.FromRoot(file)
+	}
+	p.settings = p.Settings(file, overrides)
+}
+
+// pytestConfig is what arguments have after -c and -o.
+func pytestConfig(args []string) (file string, overrides []string) {
+	for _, w := range pytestWords(args) {
 		switch w.name {
 		case "-c", "--config-file":
-			file = p.FromRoot(w.value)
+			file = w.value
 		case "-o", "--override-ini":
 			overrides = append(overrides, w.value)
 		}
 	}
-	p.settings = p.Settings(file, overrides)
+	return file, overrides
 }
 
 // unittestArgs is takeArgs for unittest.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"slices"
@@ -19,7 +20,6 @@ import (
 const (
 	quarantineDefault  = ".labmesh-quarantine"
 	quarantineBytesMax = 4 << 20
-	testWithoutPaths   = "labmesh test: it takes test files before --, e.g. labmesh test tests/test_model.py"
 	testPatience       = 2 * time.Minute // with a node that restarts
 )
 
@@ -27,17 +27,18 @@ const (
 type testFlags struct {
 	taskFlags
 	jobFlags
-	framework, command, keyword string
-	retryFailed                 int
-	failFast, collectOnly       bool
-	maxFail                     int // failures, 0 for any number
-	shards, quarantine, junit   string
-	durations                   int
-	together                    string
-	artifactsDir                string
-	shown                       shownFlag
-	choice                      choiceFlags
-	told                        summaryFlags
+	framework, command        string
+	keywords                  []string
+	retryFailed               int
+	failFast, collectOnly     bool
+	maxFail                   int // failures, 0 for any number
+	shards, quarantine, junit string
+	durations                 int
+	together                  string
+	artifactsDir              string
+	shown                     shownFlag
+	choice                    choiceFlags
+	told                      summaryFlags
 }
 
 func newTestCommand(a *app) *cobra.Command {
@@ -63,6 +64,7 @@ cancels it; when the terminal is closed it goes on, as it does with --detach, an
 PATH is a file, a directory, or one test as in tests/test_a.py::test_b. ARGS after --
 go to the framework. A PATH that is a program and no test of these kinds is run as
 one task, whose exit code is the verdict; the workers must see it at the same path.
+Without a PATH it runs the testpaths of pytest, where this directory has such.
 
 Exit code: 0 all passed, also on a later try (flaky) or in quarantine; 1 some failed
 or could not be collected; 2 no tests, or bad usage; 3 no node; 130 interrupted.`,
@@ -80,7 +82,7 @@ or could not be collected; 2 no tests, or bad usage; 3 no node; 130 interrupted.
 			if f.follow != "" {
 				return args(cobra.NoArgs, "--follow takes a suite, and no test files")(cmd, words)
 			}
-			return args(cobra.MinimumNArgs(1), "it takes test files, e.g. labmesh test tests/test_model.py")(cmd, words)
+			return nil
 		},
 		RunE: func(cmd *cobra.Command, words []string) error {
 			if err := f.checkJob(); err != nil {
@@ -106,7 +108,7 @@ or could not be collected; 2 no tests, or bad usage; 3 no node; 130 interrupted.
 	flags.Lookup("retries").Usage = "the same as --retry-failed; of a program: run it again this often"
 	flags.IntVar(&f.retryFailed, "retry-failed", 0, "try tests that failed again this often, alone, the last time on another worker; one that passes then is flaky")
 	flags.BoolVar(&f.failFast, "fail-fast", false, "stop at the first test that failed")
-	flags.StringVarP(&f.keyword, "keyword", "k", "", "only tests that match this `EXPRESSION` of the framework (pytest -k, unittest -k, go -run)")
+	flags.StringArrayVarP(&f.keywords, "keyword", "k", nil, "only tests that match this `EXPRESSION` of the framework (pytest -k, unittest -k, go -run)")
 	f.choice.bind(flags)
 	flags.StringVar(&f.shards, "shards", "", "`N`: at most so many pieces at the same time; I/N: only part I of N, e.g. 2/5")
 	flags.StringVar(&f.framework, "framework", "", "pytest, unittest or go (default by what is in the files)")
@@ -126,9 +128,11 @@ or could not be collected; 2 no tests, or bad usage; 3 no node; 130 interrupted.
 }
 
 // testPaths runs what paths are: a suite, or programs.
-func testPaths(ctx context.Context, a *app, f *testFlags, paths, rest []string) error {
+func testPaths(ctx context.Context, a *app, f *testFlags, paths, rest []string) (err error) {
 	if len(paths) == 0 {
-		return usagef("%s", testWithoutPaths)
+		if paths, err = f.defaultPaths(a, rest); err != nil {
+			return err
+		}
 	}
 	if err := writable(f.junit); err != nil {
 		return err
@@ -151,6 +155,7 @@ func testPaths(ctx context.Context, a *app, f *testFlags, paths, rest []string) 
 			return err
 		}
 	}
+	notePaths(a, &p)
 	if err := asHere(a, f, &p); err != nil {
 		return err
 	}
@@ -238,12 +243,12 @@ func (f *testFlags) plan(words, rest []string) (p testPlan, err error) {
 	if f.bundle == "" {
 		words = followLink(words)
 	}
-	ask := detect.Ask{Words: words, Args: rest, Framework: f.framework, Keyword: f.keyword, Bundle: f.bundle}
+	ask := detect.Ask{Words: words, Args: rest, Framework: f.framework, Keywords: f.keywords, Bundle: f.bundle}
 	if f.command != "" {
 		if ask.Command, err = commandWords(f.command, rest); err != nil {
 			return p, err
 		}
-		if f.keyword != "" {
+		if cmp.Or(f.keywords...) != "" {
 			return p, usagef("-k: a --command chooses its tests itself: put it in there")
 		}
 	}

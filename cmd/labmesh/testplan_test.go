@@ -25,7 +25,7 @@ func tree(t *testing.T, files map[string]string) string {
 func TestACommandSaysWhereItsResultsGo(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(tree(t, map[string]string{"run.sh": ""}), "run.sh")
-	for _, f := range []testFlags{{command: "tool {files}"}, {command: "tool 'x"}, {command: "tool {junit}", keyword: "x"}} {
+	for _, f := range []testFlags{{command: "tool {files}"}, {command: "tool 'x"}, {command: "tool {junit}", keywords: []string{"x"}}} {
 		if _, err := f.plan([]string{file}, nil); exitCode(err) != exitUsage {
 			t.Errorf("%s: %v", f.command, err)
 		}
@@ -70,5 +70,22 @@ func TestALineForAShellIsReadByOne(t *testing.T) {
 		if got, err := commandWords(line, []string{"a b"}); err != nil || strings.Join(got, "·") != want {
 			t.Errorf("%s: %q, %v", line, got, err)
 		}
+	}
+}
+
+func TestWithoutAPathPytestHasItsOwn(t *testing.T) {
+	t.Chdir(tree(t, map[string]string{"pytest.ini": "[pytest]\ntestpaths = t checks.py\naddopts = -vx", "none.ini": "", "t/test_a.py": "", "checks.py": ""}))
+	var said strings.Builder
+	a := &app{err: &said}
+	for args, want := range map[string]string{"": "t checks.py", "-q -o testpaths=t": "t", "-c none.ini": "", "t/test_a.py": ""} {
+		f := &testFlags{}
+		if got, err := f.defaultPaths(a, strings.Fields(args)); strings.Join(got, " ") != want || (exitCode(err) == exitUsage) != (want == "") || f.framework != "pytest" {
+			t.Errorf("%s: %q, %v", args, got, err)
+		}
+	}
+	p := must.Get(new(testFlags).plan([]string{"."}, nil))(t)
+	p.readSettings()
+	if notePaths(a, &p); !strings.Contains(said.String(), "passes over its testpaths") || p.settings.MaxFail != 1 {
+		t.Errorf("%s%+v", &said, p.settings)
 	}
 }

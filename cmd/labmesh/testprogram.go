@@ -28,9 +28,6 @@ const (
 
 // tests makes one test task of each path.
 func (f *taskFlags) tests(paths, rest []string, lookup func(string) (string, bool)) ([]labmesh.Spec, error) {
-	if len(paths) == 0 {
-		return nil, usagef("%s", testWithoutPaths)
-	}
 	specs := make([]labmesh.Spec, len(paths))
 	for i, p := range paths {
 		file, node, isNode := strings.Cut(p, "::")

@@ -7,10 +7,10 @@ import (
 	"iter"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
+	chunks "github.com/labmesh/labmesh/runner/suite"
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
 
@@ -27,7 +27,8 @@ var documents = strings.Fields(".rst .md .txt .ipynb .yaml .yml")
 // detect tells the framework of targets, "" when they are programs.
 func detect(targets []target) (suiterun.Framework, error) {
 	found := map[suiterun.Framework]string{}
-	other, untested := "", ""
+	var others []target
+	untested := ""
 	for _, t := range targets {
 		var of suiterun.Framework
 		var err error
@@ -37,7 +38,7 @@ func detect(targets []target) (suiterun.Framework, error) {
 				return "", err
 			}
 			if of == "" && !hasGoFiles(t.abs) {
-				if _, configured := pytestConfigured(t.abs); !configured {
+				if !setupOf(t.abs).found {
 					return "", noTests(t.word)
 				}
 				of = suiterun.Pytest // for doctests, or what its plugins collect
@@ -51,12 +52,12 @@ func detect(targets []target) (suiterun.Framework, error) {
 		case strings.HasSuffix(t.abs, ".py"):
 			of = detectPython(t)
 		case slices.Contains(documents, filepath.Ext(t.abs)):
-			if _, configured := pytestConfigured(filepath.Dir(t.abs)); configured {
+			if setupOf(t.abs).found {
 				of = suiterun.Pytest
 			}
 		}
 		if of == "" {
-			other = t.word
+			others = append(others, t)
 			continue
 		}
 		found[of] = t.word
@@ -69,17 +70,26 @@ func detect(targets []target) (suiterun.Framework, error) {
 		names = append(names, f)
 	}
 	slices.Sort(names)
+	others = slices.DeleteFunc(others, func(t target) bool { return slices.ContainsFunc(names, t.helps) })
 	switch {
 	case untested != "" && found[suiterun.Go] == "":
 		return "", noTests(untested)
 	case len(names) == 0:
 		return "", nil
-	case other != "":
-		return "", refuse("%s is run by %s and %s is a program: run them one after the other", found[names[0]], names[0], other)
+	case len(others) > 0:
+		return "", refuse("%s is run by %s and %s is a program: run them one after the other", found[names[0]], names[0], others[0].word)
 	case len(names) > 1:
 		return "", refuse("%s is run by %s and %s by %s: name the --framework, or run them one after the other", found[names[0]], names[0], found[names[1]], names[1])
 	}
 	return names[0], nil
+}
+
+// helps reports whether a file without tests is a source that a framework takes beside its tests, as tests/*.py names it.
+func (t target) helps(framework suiterun.Framework) bool {
+	if framework == suiterun.Go {
+		return filepath.Ext(t.abs) == ".go"
+	}
+	return filepath.Ext(t.abs) == ".py" && !chunks.IsPythonProgram(head(t.abs))
 }
 
 func noTests(word string) error {
@@ -97,20 +107,20 @@ func hasGoFiles(dir string) bool {
 
 func detectDir(t target) (suiterun.Framework, error) {
 	golang, python, plainTests := false, false, false
-	own, configured := pytestConfigured(t.abs)
+	setup := setupOf(t.abs)
 	looked := 0
 	for file := range testFiles(t.abs, testFilesSought) {
 		looked++
 		far := looked > testFilesLooked // tests of another language there are taken for somebody else's
-		if far && (golang || python && (plainTests || configured)) {
+		if far && (golang || python && (plainTests || setup.found)) {
 			break
 		}
 		switch name := filepath.Base(file); {
 		case strings.HasSuffix(name, "_test.go"):
 			golang = golang || !far || !python
-		case isPythonTest(name) || own.holds(name):
+		case isPythonTest(name) || setup.holds(file):
 			python = true
-			plainTests = plainTests || looksLikePytest(file) || !strings.HasPrefix(name, "test") // unittest takes test*.py
+			plainTests = plainTests || looksLikePytest(file) || !strings.HasPrefix(name, "test") && !onlyBases(head(file)) // unittest takes test*.py
 		case isForUnittest(file):
 			python = true
 		}
@@ -120,7 +130,7 @@ func detectDir(t target) (suiterun.Framework, error) {
 		return suiterun.Go, nil
 	case golang:
 		return "", refuse("%s holds Go and Python tests: name the --framework, or run them one after the other", t.word)
-	case python && (plainTests || configured):
+	case python && (plainTests || setup.found):
 		return suiterun.Pytest, nil
 	case python:
 		return suiterun.Unittest, nil
@@ -200,15 +210,19 @@ func isPythonTest(name string) bool {
 // isForUnittest reports whether a file is one that unittest looks at and pytest does not, such as tests.py.
 func isForUnittest(path string) bool {
 	name := filepath.Base(path)
-	return strings.HasPrefix(name, "test") && strings.HasSuffix(name, ".py") && !isPythonTest(name) && hasCases(path)
+	if name == "__init__.py" {
+		text := head(path)
+		return loadsTests(text) || bytes.Contains(text, []byte("TestCase")) && caseClass.Match(text) && testMethod.Match(text)
+	}
+	return strings.HasPrefix(name, "test") && strings.HasSuffix(name, ".py") && !isPythonTest(name) && (hasCases(path) || gathers(path) == suiterun.Unittest)
 }
 
 // detectPython tells the framework of a Python file, "" for a plain program.
 func detectPython(t target) suiterun.Framework {
 	name := filepath.Base(t.abs)
-	own, configured := pytestConfigured(filepath.Dir(t.abs))
+	setup := setupOf(t.abs)
 	switch {
-	case looksLikePytest(t.abs) || configured && isPythonTest(name) || own.holds(name):
+	case looksLikePytest(t.abs) || setup.found && isPythonTest(name) || setup.holds(t.abs) || setup.findsIn(head(t.abs)):
 		return suiterun.Pytest
 	case bytes.Contains(head(t.abs), []byte("unittest")):
 		return suiterun.Unittest
@@ -217,7 +231,7 @@ func detectPython(t target) suiterun.Framework {
 	case hasCases(t.abs):
 		return suiterun.Unittest
 	}
-	return ""
+	return gathers(t.abs)
 }
 
 func head(path string) []byte {
@@ -231,42 +245,4 @@ func head(path string) []byte {
 	defer f.Close()                                         // it is only read
 	text, _ := io.ReadAll(io.LimitReader(f, testHeadBytes)) // what could be read is looked at
 	return text
-}
-
-// pytestFiles are the names by which a project has pytest find its test files.
-type pytestFiles []string
-
-var pytestFilesSetting = regexp.MustCompile(`(?m)^python_files\s*=\s*(\[[^\]]*\]|.*(\n[ \t]+.*)*)`)
-
-func (p pytestFiles) holds(name string) bool {
-	return strings.HasSuffix(name, ".py") && slices.ContainsFunc(p, func(pattern string) bool {
-		ok, err := filepath.Match(pattern, name)
-		return ok && err == nil
-	})
-}
-
-// pytestConfigured reports whether dir or one above it in the same project is set up for pytest, and which
-// names it gives to test files there.
-func pytestConfigured(dir string) (own pytestFiles, configured bool) {
-	for range 64 {
-		for _, config := range pytestConfigs {
-			path := filepath.Join(dir, config.name)
-			if _, err := os.Stat(path); err != nil {
-				continue
-			}
-			text := head(path)
-			if !bytes.Contains(text, []byte(config.sign)) {
-				continue
-			}
-			configured = true
-			if m := pytestFilesSetting.FindSubmatch(text); m != nil && config.name != "conftest.py" {
-				own = append(own, strings.FieldsFunc(string(m[1]), func(r rune) bool { return strings.ContainsRune(" \t\n,[]\"'", r) })...)
-			}
-		}
-		if _, err := os.Stat(filepath.Join(dir, ".git")); configured || err == nil || filepath.Dir(dir) == dir {
-			return own, configured
-		}
-		dir = filepath.Dir(dir)
-	}
-	return own, configured
 }

@@ -18,13 +18,9 @@ type Settings struct {
 	Covers      bool   // pytest-cov measures
 }
 
+// Of each option the last counts.
 var (
-	comment         = regexp.MustCompile(`(?m)^[ \t]*[#;].*\n?|[ \t]#.*`)
-	addoptsSetting  = regexp.MustCompile(`(?m)^\s*addopts\s*=\s*(\[[^\]]*\]|(?s:""".*?"""|'''.*?''')|.*(\n[ \t]+.*)*)`)
-	warningsSetting = regexp.MustCompile(`(?m)^\s*max_warnings\s*=\s*["']?(\d+)`)
-
-	// Of each option the last counts.
-	stopOption     = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?(-x|--exitfirst|--maxfail[=\s"',]+\d+)(?:[\s"',\]]|$)`)
+	stopOption     = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?(-[vqsl]*x[vqsl]*|--exitfirst|--maxfail[=\s"',]+\d+)(?:[\s"',\]]|$)`)
 	distOption     = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?--dist[=\s"',]+(\w+)`)
 	junitOption    = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?--junit-?xml[=\s"',]+([^\s"',\]$~]+)(?:[\s"',\]]|$)`)
 	warningsOption = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?--max-warnings[=\s"',]+(\d+)`)
@@ -39,8 +35,8 @@ func (p *Suite) Settings(file string, overrides []string) (s Settings) {
 	case !filepath.IsAbs(file):
 		file = filepath.Join(p.Root, file)
 	}
-	text := comment.ReplaceAllString(string(head(file)), "")
-	addopts, warnings := group(addoptsSetting, text), group(warningsSetting, text)
+	conf := readConfig(file)
+	addopts, warnings := strings.Join(conf.words("addopts"), " "), cmp.Or(conf.words("max_warnings")...)
 	for _, one := range overrides {
 		switch name, value, _ := strings.Cut(one, "="); name {
 		case "addopts":
@@ -82,13 +78,8 @@ func (p *Suite) configFile() string {
 		}
 	}
 	for ; ; dir = filepath.Dir(dir) {
-		for _, config := range pytestConfigs {
-			if path := filepath.Join(p.Root, dir, config.name); config.name != "conftest.py" && holds(path, config.sign) {
-				return path
-			}
-		}
-		if dir == filepath.Dir(dir) {
-			return ""
+		if path := configIn(filepath.Join(p.Root, dir)); path != "" || dir == filepath.Dir(dir) {
+			return path
 		}
 	}
 }

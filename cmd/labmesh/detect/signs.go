@@ -6,6 +6,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	chunks "github.com/labmesh/labmesh/runner/suite"
+	suiterun "github.com/labmesh/labmesh/suite/run"
 )
 
 // Tests that pytest sees and unittest does not.
@@ -15,7 +18,6 @@ var (
 	testFunction = regexp.MustCompile(`(?m)^test\w*\s*=|^(if|try|else|for|with)\b.*:\s*\n([ \t]+.*\n|[ \t\r]*\n)*?[ \t]+(async )?def test\w*\(\s*([^s\s]|s[^e])`)
 	derivedClass = regexp.MustCompile(`(?m)^class Test\w*\s*\(\s*([\w.]+)\s*\)\s*:`)
 	importsFrom  = regexp.MustCompile(`(?m)^from\s+\.*([\w.]+)\s+import\s+(\([^)]*\)|.*)`)
-	noCode       = regexp.MustCompile(`#.*|(?s:""".*?"""|'''.*?''')`)
 	noBase       = regexp.MustCompile(`(?m)^(class Test\w*)(\[.*\])?(\(\s*(object|(abc\.)?ABC),?\s*\))?:`)
 	bareTest     = regexp.MustCompile(`(?m)^(async )?def test_\w*\(\s*\)`)
 )
@@ -37,7 +39,7 @@ func looksLikePytest(path string) bool {
 	case bytes.Contains(text, []byte("TestCase")): // what follows may be a mixin of it, or a helper
 		return false
 	}
-	return pytestClass.Match(noBase.ReplaceAll(noCode.ReplaceAll(text, nil), []byte("$1:"))) || importsPlain(dir, text)
+	return pytestClass.Match(noBase.ReplaceAll(chunks.PythonCode(text), []byte("$1:"))) || importsPlain(dir, text)
 }
 
 // importsPlain reports whether a file has tests that are in no TestCase by way of a module of its project: it takes functions
@@ -48,8 +50,7 @@ func importsPlain(dir string, text []byte) bool {
 		if bytes.HasPrefix(from[2], []byte("*")) && bareTest.Match(source(dir, string(from[1]))) {
 			return true
 		}
-		names := strings.FieldsFunc(string(from[2]), func(r rune) bool { return strings.ContainsRune(" \t\r\n,()", r) })
-		for _, name := range names {
+		for _, name := range importedNames(from[2]) {
 			base := slices.ContainsFunc(classes, func(class [][]byte) bool { return string(class[1]) == name })
 			if !base && !strings.HasPrefix(name, "test_") {
 				continue
@@ -101,4 +102,41 @@ var (
 func hasCases(path string) bool {
 	text := head(path)
 	return bytes.Contains(text, []byte("unittest")) || caseClass.Match(text) && testMethod.Match(text) && !bytes.Contains(text, []byte("__main__"))
+}
+
+var (
+	anyClass  = regexp.MustCompile(`(?m)^class .*`)
+	baseClass = regexp.MustCompile(`^class \w+\((unittest\.)?TestCase\):`)
+	anyTest   = regexp.MustCompile(`\btest|runTest|setattr|import \*`)
+)
+
+// onlyBases reports whether a file, such as base_test.py, has classes for tests of unittest to build on, and no test.
+func onlyBases(text []byte) bool {
+	text = chunks.PythonCode(text)
+	classes := anyClass.FindAll(text, -1)
+	return len(classes) > 0 && !anyTest.Match(text) && !slices.ContainsFunc(classes, func(class []byte) bool { return !baseClass.Match(class) })
+}
+
+// gathers is the framework of the tests that a file imports, where it does nothing with them; else "".
+func gathers(path string) (framework suiterun.Framework) {
+	text := head(path)
+	if chunks.IsPythonProgram(text) {
+		return ""
+	}
+	for _, from := range importsFrom.FindAllSubmatch(text, -1) {
+		other := source(filepath.Dir(path), string(from[1]))
+		for _, name := range importedNames(from[2]) {
+			switch all := name == "*"; {
+			case (all || strings.HasPrefix(strings.ToLower(name), "test")) && (bareTest.Match(other) || pytestClass.Match(other)):
+				return suiterun.Pytest
+			case testMethod.Match(other) && slices.ContainsFunc(caseClass.FindAll(other, -1), func(class []byte) bool { return all || bytes.HasPrefix(class, []byte("class "+name+"(")) }):
+				framework = suiterun.Unittest
+			}
+		}
+	}
+	return framework
+}
+
+func importedNames(list []byte) []string {
+	return strings.FieldsFunc(string(list), func(r rune) bool { return strings.ContainsRune(" \t\r\n,()", r) })
 }

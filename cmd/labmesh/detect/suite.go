@@ -22,7 +22,7 @@ type Ask struct {
 	Args      []string // for the framework
 	Framework string   // "" to find out
 	Command   []string // what runs the files, if anything; it has Args in it
-	Keyword   string   // for the framework to choose tests by
+	Keywords  []string // for the framework to choose tests by
 	Bundle    string   // the directory that goes to the workers; "" to find out
 }
 
@@ -42,6 +42,7 @@ type Suite struct {
 	Command   []string
 	Counted   int    // files with Python tests, as far as was looked; one with many counts as several
 	Name      string // for people
+	Unrun     string // for them too: tests that the framework, which was guessed, leaves out
 
 	AsksThreads bool // some test looks at how many threads BLAS or OpenMP have
 }
@@ -89,14 +90,28 @@ func Find(ask Ask) (p Suite, err error) {
 		if p.Framework == "" {
 			return Suite{Programs: true}, nil
 		}
-		if p.Framework == suiterun.Unittest && (forPytest(ask.Args) || forPytest([]string{"-k", ask.Keyword})) {
+		if p.Framework == suiterun.Unittest && (forPytest(ask.Args) || forPytest(choosing("-k", ask.Keywords))) {
 			p.Framework = suiterun.Pytest
 		}
+		p.Unrun = unrun(p.Framework, targets)
 	}
 	if err := p.locate(ask.Bundle, targets); err != nil {
 		return p, err
 	}
-	return p, p.address(targets, ask.Keyword)
+	if p.Choose = choosing("-k", ask.Keywords); p.Framework == suiterun.Go {
+		p.Choose = choosing("-run", ask.Keywords)
+	}
+	return p, p.address(targets)
+}
+
+// choosing gives a framework all keywords after the last empty one: unittest runs what matches any, the others go by the last.
+func choosing(option string, keywords []string) (args []string) {
+	for _, keyword := range keywords {
+		if args = append(args, option, keyword); keyword == "" {
+			args = nil
+		}
+	}
+	return args
 }
 
 // refuse is an error about what was asked.
@@ -121,6 +136,9 @@ func parseTarget(word string) (t target, err error) {
 		t.abs, t.dir, t.imported = dir, true, true
 		return t, nil
 	}
+	if err != nil && strings.Contains(path, "...") {
+		return t, refuse("%s: of Go's patterns only DIRECTORY/... is known; $(go list %[1]s) names its packages", word)
+	}
 	if err != nil {
 		return t, refuse("there is no test file %s: %v", word, err)
 	}
@@ -134,20 +152,24 @@ func undotted(word string) string {
 	if strings.ContainsAny(word, "/:") || slices.Contains(names, "") || names[len(names)-1] == "py" {
 		return word
 	}
-	for n := len(names); n > 0; n-- {
-		at := filepath.Join(names[:n]...)
-		if _, err := os.Stat(at + ".py"); err == nil {
-			return strings.Join(append([]string{at + ".py"}, names[n:]...), "::")
+	for _, root := range []string{".", "src"} {
+		for n := len(names); n > 0; n-- {
+			at := filepath.Join(root, filepath.Join(names[:n]...))
+			switch own := filepath.Join(at, "__init__.py"); {
+			case holds(at+".py", ""):
+				return strings.Join(append([]string{at + ".py"}, names[n:]...), "::")
+			case n == len(names) && isDir(at):
+				return at
+			case n < len(names) && (holds(own, "def "+names[n]+"(") || holds(own, "class "+names[n]+"(")):
+				return strings.Join(append([]string{own}, names[n:]...), "::")
+			}
 		}
-	}
-	if at := filepath.Join(names...); isDir(at) {
-		return at
 	}
 	return word
 }
 
 // address writes the targets as the framework takes them, from the root.
-func (p *Suite) address(targets []target, keyword string) error {
+func (p *Suite) address(targets []target) error {
 	for _, t := range targets {
 		rel, err := filepath.Rel(p.Root, t.abs)
 		if err != nil {
@@ -172,14 +194,10 @@ func (p *Suite) address(targets []target, keyword string) error {
 		case t.dir && t.node == "":
 			p.Paths = append(p.Paths, GoPattern(rel))
 		default:
-			names, err := goTests(t)
-			if err != nil {
-				return err
-			}
 			if !t.dir {
 				rel = filepath.ToSlash(filepath.Dir(rel))
 			}
-			for _, name := range names {
+			for _, name := range goTests(t) {
 				p.Paths = append(p.Paths, GoPattern(rel)+name)
 			}
 		}
@@ -187,11 +205,8 @@ func (p *Suite) address(targets []target, keyword string) error {
 	if p.Framework != suiterun.Pytest { // which may run what is named twice as often
 		p.Paths = slices.Compact(p.Paths)
 	}
-	switch {
-	case keyword != "" && p.Framework == suiterun.Go:
-		p.Choose = []string{"-run", keyword}
-	case keyword != "":
-		p.Choose = []string{"-k", keyword}
+	if p.Framework == suiterun.Go && len(p.Paths) == 0 {
+		return refuse("%s: there are no tests in it", p.Name)
 	}
 	return nil
 }
@@ -205,20 +220,20 @@ func GoPattern(rel string) string {
 }
 
 // goTests lists the tests of a Go file, or the one that is named, each as it follows its package.
-func goTests(t target) ([]string, error) {
+func goTests(t target) []string {
 	if t.node != "" {
-		return []string{t.node}, nil
+		return []string{t.node}
 	}
 	found, err := chunks.GoTests(filepath.Dir(t.abs), []string{filepath.Base(t.abs)})
 	if err != nil {
-		return []string{""}, nil // the compiler says it better
+		return []string{""} // the compiler says it better
+	}
+	if !strings.HasSuffix(t.abs, "_test.go") {
+		return nil
 	}
 	names := make([]string, len(found))
 	for i, name := range found {
 		names[i] = "::" + name
 	}
-	if len(names) == 0 {
-		return nil, refuse("%s: there are no tests in it", t.word)
-	}
-	return names, nil
+	return names
 }
