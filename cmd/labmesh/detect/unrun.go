@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 
+	chunks "github.com/labmesh/labmesh/runner/suite"
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
 
@@ -39,7 +40,7 @@ func forUnittestAlone(t target) string {
 	}
 	for file := range testFiles(t.abs, testFilesLooked) {
 		if alone := isForUnittest(file); alone || isPythonTest(filepath.Base(file)) {
-			if text := head(file); loadsTests(text) || alone && testMethod.Match(text) {
+			if text := head(file); loadsTests(text) || alone && filepath.Base(file) != "__init__.py" && testMethod.Match(text) { // most classes in there are bases
 				return file
 			}
 		}
@@ -47,6 +48,9 @@ func forUnittestAlone(t target) string {
 	return ""
 }
 
+var loader = regexp.MustCompile(`(?m)^(def load_tests\(|load_tests ?=)`)
+
+// loadsTests reports whether a module tells unittest which tests it has.
 func loadsTests(text []byte) bool {
-	return bytes.Contains(text, []byte("def load_tests(")) || bytes.Contains(text, []byte("\nload_tests = "))
+	return bytes.Contains(text, []byte("load_tests")) && loader.Match(chunks.PythonCode(text))
 }
