@@ -28,13 +28,13 @@ var documents = strings.Fields(".rst .md .txt .ipynb .yaml .yml")
 func detect(targets []target) (suiterun.Framework, error) {
 	found := map[suiterun.Framework]string{}
 	var others []target
-	untested := ""
+	untested, plain := "", plainClasses{}
 	for _, t := range targets {
 		var of suiterun.Framework
 		var err error
 		switch {
 		case t.dir || t.all:
-			if of, err = detectDir(t); err != nil {
+			if of, err = detectDir(t, plain); err != nil {
 				return "", err
 			}
 			if of == "" && !hasGoFiles(t.abs) {
@@ -50,7 +50,7 @@ func detect(targets []target) (suiterun.Framework, error) {
 		case strings.HasSuffix(t.abs, "_test.go"):
 			of = suiterun.Go
 		case strings.HasSuffix(t.abs, ".py"):
-			of = detectPython(t)
+			of = detectPython(t, plain)
 		case slices.Contains(documents, filepath.Ext(t.abs)):
 			if setupOf(t.abs).found {
 				of = suiterun.Pytest
@@ -105,14 +105,14 @@ func hasGoFiles(dir string) bool {
 	return false
 }
 
-func detectDir(t target) (suiterun.Framework, error) {
-	golang, python, plainTests := false, false, false
+func detectDir(t target, plain plainClasses) (suiterun.Framework, error) {
 	setup := setupOf(t.abs)
+	golang, python, pytest := false, false, setup.found
 	looked := 0
 	for file := range testFiles(t.abs, testFilesSought) {
 		looked++
 		far := looked > testFilesLooked // tests of another language there are taken for somebody else's
-		if far && (golang || python && (plainTests || setup.found)) {
+		if far && (golang || python && pytest) {
 			break
 		}
 		switch name := filepath.Base(file); {
@@ -120,8 +120,8 @@ func detectDir(t target) (suiterun.Framework, error) {
 			golang = golang || !far || !python
 		case isPythonTest(name) || setup.holds(file):
 			python = true
-			plainTests = plainTests || looksLikePytest(file) || !strings.HasPrefix(name, "test") && !onlyBases(head(file)) // unittest takes test*.py
-		case isForUnittest(file):
+			pytest = pytest || plain.looksLikePytest(file) || !strings.HasPrefix(name, "test") && !onlyBases(head(file)) // unittest takes test*.py
+		case !python && isForUnittest(file):
 			python = true
 		}
 	}
@@ -130,7 +130,7 @@ func detectDir(t target) (suiterun.Framework, error) {
 		return suiterun.Go, nil
 	case golang:
 		return "", refuse("%s holds Go and Python tests: name the --framework, or run them one after the other", t.word)
-	case python && (plainTests || setup.found):
+	case python && pytest:
 		return suiterun.Pytest, nil
 	case python:
 		return suiterun.Unittest, nil
@@ -218,11 +218,11 @@ func isForUnittest(path string) bool {
 }
 
 // detectPython tells the framework of a Python file, "" for a plain program.
-func detectPython(t target) suiterun.Framework {
+func detectPython(t target, plain plainClasses) suiterun.Framework {
 	name := filepath.Base(t.abs)
 	setup := setupOf(t.abs)
 	switch {
-	case looksLikePytest(t.abs) || setup.found && isPythonTest(name) || setup.holds(t.abs) || setup.findsIn(head(t.abs)):
+	case setup.found && isPythonTest(name) || setup.holds(t.abs) || plain.looksLikePytest(t.abs) || setup.findsIn(head(t.abs)):
 		return suiterun.Pytest
 	case bytes.Contains(head(t.abs), []byte("unittest")):
 		return suiterun.Unittest

@@ -1,6 +1,7 @@
 package detect
 
 import (
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -91,5 +92,16 @@ func TestTestPathsAreThoseOfPytest(t *testing.T) {
 		if got := strings.Join(TestPaths("", []string{"testpaths=b"}, false), "|"); got != "b" {
 			t.Errorf("with -o: %q", got)
 		}
+	}
+}
+
+func BenchmarkFindAmongCasesWithABase(b *testing.B) {
+	dir := b.TempDir()
+	text := "from base import Base\n" + strings.Repeat("class TestA(Base):\n"+strings.Repeat("    def test_a(self): pass\n", 20), 10) + aCase
+	for i := range 50 {
+		must.Do(b, os.WriteFile(filepath.Join(dir, fmt.Sprintf("test_%d.py", i)), []byte(text), 0o600))
+	}
+	for b.Loop() {
+		must.Get(Find(Ask{Words: []string{dir}}))(b)
 	}
 }

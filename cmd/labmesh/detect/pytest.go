@@ -66,7 +66,7 @@ func (s setup) findsIn(text []byte) bool {
 	named := func(m [][]byte) bool {
 		return slices.ContainsFunc(s.names, func(name string) bool { return strings.HasPrefix(string(m[1]), name) || like(name, string(m[1])) })
 	}
-	return s.found && !chunks.IsPythonProgram(text) && (s.doctests && bytes.Contains(text, []byte(">>> ")) || slices.ContainsFunc(defined.FindAllSubmatch(text, -1), named))
+	return (s.doctests || len(s.names) > 0) && !chunks.IsPythonProgram(text) && (s.doctests && bytes.Contains(text, []byte(">>> ")) || slices.ContainsFunc(defined.FindAllSubmatch(text, -1), named))
 }
 
 func like(pattern, name string) bool {

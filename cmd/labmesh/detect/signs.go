@@ -2,6 +2,9 @@ package detect
 
 import (
 	"bytes"
+	"cmp"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -26,15 +29,17 @@ var (
 var makesSuite = regexp.MustCompile(`(?m)^def test_suite\(\):.*\n([ \t]+.*\n|[ \t\r]*\n)*?[ \t]+.*(TestSuite|makeSuite|loadTestsFrom|findTestCases)`)
 
 // looksLikePytest reports whether a Python file has tests that unittest would not see.
-func looksLikePytest(path string) bool {
+func (p plainClasses) looksLikePytest(path string) bool {
 	text, name, dir := bytes.TrimPrefix(head(path), []byte("\ufeff")), filepath.Base(path), filepath.Dir(path)
-	text = makesSuite.ReplaceAll(text, nil)
+	if bytes.Contains(text, []byte("def test_suite(")) {
+		text = makesSuite.ReplaceAll(text, nil)
+	}
 	switch {
 	case name == "conftest.py" || pytestSign.Match(text) || pytestClass.Match(text):
 		return true
 	case !isPythonTest(name):
 		return false
-	case testFunction.Match(text) || ownBase(dir, text):
+	case testFunction.Match(text) || p.ownBase(dir, text):
 		return true
 	case bytes.Contains(text, []byte("TestCase")): // what follows may be a mixin of it, or a helper
 		return false
@@ -76,19 +81,36 @@ func source(dir, module string) []byte {
 	return nil
 }
 
-// ownBase reports whether a class of tests has a base that is defined beside it, in a file that does not know unittest.
-func ownBase(dir string, text []byte) bool {
-	files, _ := filepath.Glob(filepath.Join(dir, "*.py")) // a bad pattern finds none
-	for _, class := range derivedClass.FindAllSubmatch(text, -1) {
-		name := string(class[1][bytes.LastIndexByte(class[1], '.')+1:])
-		defined := regexp.MustCompile(`(?m)^class ` + name + `\s*[(:]`)
-		for _, file := range files[:min(len(files), testFilesLooked)] {
-			if other := head(file); defined.Match(other) && !bytes.Contains(other, []byte("unittest")) && !bytes.Contains(other, []byte("TestCase")) {
-				return true
+// plainClasses are the classes that files which do not know unittest define, by their directories, as far as these were read.
+type plainClasses map[string]map[string]bool
+
+// ownBase reports whether a class of tests has such a base beside it.
+func (p plainClasses) ownBase(dir string, text []byte) bool {
+	for line := range bytes.Lines(text) {
+		if !bytes.HasPrefix(line, []byte("class Test")) || bytes.Contains(line, []byte("TestCase)")) {
+			continue // the pattern takes long
+		}
+		return slices.ContainsFunc(derivedClass.FindAllSubmatch(text, -1), func(class [][]byte) bool {
+			return p.in(dir)[string(class[1][bytes.LastIndexByte(class[1], '.')+1:])]
+		})
+	}
+	return false
+}
+
+func (p plainClasses) in(dir string) map[string]bool {
+	if p[dir] != nil {
+		return p[dir]
+	}
+	p[dir] = map[string]bool{}
+	files, _ := fs.Glob(os.DirFS(dir), "*.py") // the pattern is right
+	for _, file := range files[:min(len(files), testFilesLooked)] {
+		if text := head(filepath.Join(dir, file)); !bytes.Contains(text, []byte("unittest")) && !bytes.Contains(text, []byte("TestCase")) {
+			for _, class := range anyClass.FindAllSubmatch(text, -1) {
+				p[dir][string(class[1])] = true
 			}
 		}
 	}
-	return false
+	return p[dir]
 }
 
 // Tests of unittest in a file that does not name it.
@@ -105,7 +127,7 @@ func hasCases(path string) bool {
 }
 
 var (
-	anyClass  = regexp.MustCompile(`(?m)^class .*`)
+	anyClass  = regexp.MustCompile(`(?m)^class (\w+).*`)
 	baseClass = regexp.MustCompile(`^class \w+\((unittest\.)?TestCase\):`)
 	anyTest   = regexp.MustCompile(`\btest|runTest|setattr|import \*`)
 )
@@ -120,21 +142,32 @@ func onlyBases(text []byte) bool {
 // gathers is the framework of the tests that a file imports, where it does nothing with them; else "".
 func gathers(path string) (framework suiterun.Framework) {
 	text := head(path)
-	if chunks.IsPythonProgram(text) {
-		return ""
-	}
 	for _, from := range importsFrom.FindAllSubmatch(text, -1) {
-		other := source(filepath.Dir(path), string(from[1]))
-		for _, name := range importedNames(from[2]) {
-			switch all := name == "*"; {
-			case (all || strings.HasPrefix(strings.ToLower(name), "test")) && (bareTest.Match(other) || pytestClass.Match(other)):
-				return suiterun.Pytest
-			case testMethod.Match(other) && slices.ContainsFunc(caseClass.FindAll(other, -1), func(class []byte) bool { return all || bytes.HasPrefix(class, []byte("class "+name+"(")) }):
-				framework = suiterun.Unittest
-			}
+		if framework != suiterun.Pytest {
+			framework = cmp.Or(testsNamed(source(filepath.Dir(path), string(from[1])), importedNames(from[2])), framework)
 		}
 	}
+	if framework != "" && chunks.IsPythonProgram(text) {
+		return ""
+	}
 	return framework
+}
+
+// testsNamed is the framework of the tests that some names of a module stand for; "" where they are no tests.
+func testsNamed(text []byte, names []string) suiterun.Framework {
+	if !bytes.Contains(text, []byte("def test")) {
+		return ""
+	}
+	isTest := func(name string) bool { return name == "*" || strings.HasPrefix(strings.ToLower(name), "test") }
+	if slices.ContainsFunc(names, isTest) && (bareTest.Match(text) || pytestClass.Match(text)) {
+		return suiterun.Pytest
+	}
+	for _, class := range caseClass.FindAll(text, -1) {
+		if slices.Contains(names, "*") || slices.Contains(names, group(anyClass, string(class))) {
+			return suiterun.Unittest
+		}
+	}
+	return ""
 }
 
 func importedNames(list []byte) []string {

@@ -310,7 +310,7 @@ func TestLinkedDirectoriesHoldTests(t *testing.T) {
 	}
 	for _, dir := range []string{"tests", "tests/linked", "loop"} {
 		of := must.Get(parseTarget(filepath.Join(root, dir)))(t)
-		framework, err := detectDir(of)
+		framework, err := detectDir(of, plainClasses{})
 		if n := pythonTests(of); framework != "pytest" || err != nil || n != 2 {
 			t.Errorf("%s: %s, %d files, %v", dir, framework, n, err)
 		}
