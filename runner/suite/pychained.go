@@ -21,20 +21,24 @@ const (
 var (
 	pyOrders = regexp.MustCompile(`mark\.(incremental\b|dependency\([^)]*depends|depends\(|order\(|run\((order|after))`)
 	pyShared = regexp.MustCompile(`fixture\([^)]*scope ?= ?["'](?:class|module|package|session)[^)]*\)\s+def (\w+)\(`)
+	pyRaises = regexp.MustCompile(`^with [\w.]*[rR]aises\w*\(.*:$`) // what follows is to fail
+	pyParam  = regexp.MustCompile(`[(,] *(\w+)(=?)`)
 	// pySets has a variable, its attribute if any, and what is done with that.
 	pySets = regexp.MustCompile(`^(self\.__class__|type\(self\)|\w+)(\.\w+)?( ?\+?=[^=]|\[.+?\] ?\+?=[^=]|\.(?:append|add|extend|update)\()`)
 )
 
 // pyFunction is a function or method, with the lines of its body.
 type pyFunction struct {
-	name  string
-	lines []string
+	name      string
+	signature string // its first line
+	lines     []string
 }
 
 // pyFile is what a Python file defines.
 type pyFile struct {
 	functions []*pyFunction
 	lasts     map[string]bool // variables that outlive a test: NAME, and .NAME of a class
+	shared    map[string]bool // those of them that are fixtures
 	suites    map[string]bool // what classes of tests are called
 }
 
@@ -93,9 +97,9 @@ func pyChained(text string) bool {
 }
 
 func readPython(text string) *pyFile {
-	file := &pyFile{lasts: map[string]bool{"pytest": true}, suites: map[string]bool{"self.__class__": true, "type(self)": true}}
+	file := &pyFile{shared: map[string]bool{}, lasts: map[string]bool{"pytest": true}, suites: map[string]bool{"self.__class__": true, "type(self)": true}}
 	for _, m := range pyShared.FindAllStringSubmatch(text, -1) {
-		file.lasts[m[1]] = true
+		file.lasts[m[1]], file.shared[m[1]] = true, true
 	}
 	var open *pyFunction
 	depth, class, quotes := 0, "", 0
@@ -113,8 +117,8 @@ func readPython(text string) *pyFile {
 		switch word, rest := firstWord(strings.TrimPrefix(line, "async ")); {
 		case word == "def":
 			name, _ := firstWord(rest)
-			_, body, _ := strings.Cut(rest, "): ")
-			open, depth = &pyFunction{name, []string{body}}, indent
+			signature, body, _ := strings.Cut(rest, "): ")
+			open, depth = &pyFunction{name, signature, []string{body}}, indent
 			file.functions = append(file.functions, open)
 			file.suites[class] = file.suites[class] || indent > 0 && strings.HasPrefix(name, "test")
 		case word == "class":
@@ -133,10 +137,13 @@ func readPython(text string) *pyFile {
 // sets are the variables that a function changes, and whether that lasts: what is assigned twice counts as set back.
 func (p *pyFile) sets(f *pyFunction) map[string]bool {
 	sets := map[string]bool{}
-	for _, line := range f.lines {
+	for i, line := range f.lines {
 		word, rest := firstWord(line)
 		if !p.lasts[word] && word != "self" && word != "type" && word != "global" || strings.HasPrefix(rest, ".assert") {
 			continue // the pattern takes long
+		}
+		if p.lasts[word] && !p.shared[word] && f.takes(word) || i > 0 && pyRaises.MatchString(f.lines[i-1]) {
+			continue
 		}
 		m := pySets.FindStringSubmatch(line)
 		switch {
@@ -180,6 +187,11 @@ func (p *pyFile) resets(name string) bool {
 			return has && (around && strings.HasPrefix(rest, " = ") || rest == ".clear()" || strings.HasPrefix(rest, "[:]") || strings.HasPrefix(line, "del "))
 		})
 	})
+}
+
+// takes reports whether a function has a parameter of a name, without a default: that hides a variable of the module.
+func (f *pyFunction) takes(name string) bool {
+	return slices.ContainsFunc(pyParam.FindAllStringSubmatch(f.signature, -1), func(m []string) bool { return m[1] == name && m[2] == "" })
 }
 
 func (f *pyFunction) assigns(name string) bool {

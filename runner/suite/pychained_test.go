@@ -38,6 +38,7 @@ func TestPythonTestsThatBuildOnOneAnotherAreSeen(t *testing.T) {
 		{"TestSteps.user = create()", "delete(self.user)", true},
 		{"type(self).user=create()", "delete(TestSteps.user)", true},
 		{"self.ids.append(create())", "assert self.ids", true},
+		{"pass\n    def test_given(self, shared):; shared[1] = 2", "assert shared", true},
 		{"pytest.user = create()", "delete(pytest.user)", true},
 		{"x = '''\ntext\n'''; STATE[1] = x", "assert STATE", true},
 		{"pass\n    @pytest.mark.dependency(depends=['test_first'])", "pass", true},
@@ -53,6 +54,8 @@ func TestPythonTestsThatBuildOnOneAnotherAreSeen(t *testing.T) {
 		{"calls.append(1)", "assert not calls", false},
 		{"TestSteps.count += 1", "assert not self.count", false},
 		{"STATE.debug = True; run(); STATE.debug = False", "assert not STATE.debug", false},
+		{"pass\n    def test_given(self, STATE: dict) -> None:; STATE[1] = 2", "assert STATE", false},
+		{"with pytest.raises(TypeError):;     STATE[1] = 2", "assert STATE", false},
 		{"# STATE[1] = 2", "assert STATE", false},
 	} {
 		for _, end := range []string{"\n", "\r\n"} {
