@@ -4,11 +4,14 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
+	"errors"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/google/uuid"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/cmd/labmesh/detect"
@@ -124,13 +127,24 @@ or could not be collected; 2 no tests, or bad usage; 3 no node; 130 interrupted.
 	flags.VarP(&f.shown, "show", "r", "list at the end, with their reasons, `WHAT` is not listed else: skipped, xfailed, xpassed, passed, warnings, or pytest's letters for them, as in -rsx")
 	flags.IntVar(&f.durations, "durations", 0, "show the `N` slowest tests")
 	f.bindJob(flags)
+	cmd.SetFlagErrorFunc(testFlagError)
 	return cmd
+}
+
+// testFlagError says where the flags of a framework go. Go's -race and -run look like a bad value of -r.
+func testFlagError(cmd *cobra.Command, err error) error {
+	_, unknown := errors.AsType[*pflag.NotExistError](err)
+	wrong, valued := errors.AsType[*pflag.InvalidValueError](err)
+	if err = cmd.Root().FlagErrorFunc()(cmd, err); unknown || valued && wrong.GetFlag().Shorthand == "r" {
+		return fmt.Errorf("%w; flags of the framework follow --, as in labmesh test ./... -- -race", err)
+	}
+	return err
 }
 
 // testPaths runs what paths are: a suite, or programs.
 func testPaths(ctx context.Context, a *app, f *testFlags, paths, rest []string) (err error) {
 	if len(paths) == 0 {
-		if paths, err = f.defaultPaths(a, rest); err != nil {
+		if paths, rest, err = f.defaultPaths(a, rest); err != nil {
 			return err
 		}
 	}

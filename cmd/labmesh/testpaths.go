@@ -14,15 +14,18 @@ func configuredPaths(args []string) []string {
 	return detect.TestPaths(file, overrides, slices.Contains(args, "--pyargs"))
 }
 
-// defaultPaths are what runs where no path is given.
-func (f *testFlags) defaultPaths(a *app, rest []string) ([]string, error) {
-	paths := configuredPaths(rest)
+// defaultPaths are what runs where no path is given, with the arguments for pytest.
+func (f *testFlags) defaultPaths(a *app, rest []string) (paths, args []string, err error) {
+	paths = configuredPaths(rest)
 	f.framework = orElse(f.framework, string(suiterun.Pytest))
 	if len(paths) == 0 || f.command != "" || f.framework != string(suiterun.Pytest) || len(rest) > 0 && !strings.HasPrefix(rest[0], "-") {
-		return nil, usagef("labmesh test: it takes test files before --, e.g. labmesh test tests/test_model.py, or . for all that is here")
+		return nil, nil, usagef("labmesh test: it takes test files before --, e.g. labmesh test tests/test_model.py, or . for all that is here")
 	}
 	a.note("labmesh: the testpaths of pytest: %s", shorten(printable(strings.Join(paths, " ")), testNameChars))
-	return paths, nil
+	if file := detect.Shadowed(paths); file != "" {
+		rest = append([]string{"-c", file}, rest...)
+	}
+	return paths, rest, nil
 }
 
 // notePaths says where other tests may run than the paths were meant to name.

@@ -74,12 +74,12 @@ func TestALineForAShellIsReadByOne(t *testing.T) {
 }
 
 func TestWithoutAPathPytestHasItsOwn(t *testing.T) {
-	t.Chdir(tree(t, map[string]string{"pytest.ini": "[pytest]\ntestpaths = t checks.py\naddopts = -vx", "none.ini": "", "t/test_a.py": "", "checks.py": ""}))
+	t.Chdir(tree(t, map[string]string{"pytest.ini": "[pytest]\ntestpaths = t checks.py\naddopts = -vx", "none.ini": "", "t/pytest.ini": "", "t/test_a.py": "", "checks.py": ""}))
 	var said strings.Builder
 	a := &app{err: &said}
-	for args, want := range map[string]string{"": "t checks.py", "-q -o testpaths=t": "t", "-c none.ini": "", "t/test_a.py": ""} {
+	for args, want := range map[string]string{"": "t checks.py", "-o testpaths=t": "t -c pytest.ini -o testpaths=t", "-c none.ini": "", "t/test_a.py": ""} {
 		f := &testFlags{}
-		if got, err := f.defaultPaths(a, strings.Fields(args)); strings.Join(got, " ") != want || (exitCode(err) == exitUsage) != (want == "") || f.framework != "pytest" {
+		if got, rest, err := f.defaultPaths(a, strings.Fields(args)); strings.Join(append(got, rest...), " ") != want || (exitCode(err) == exitUsage) != (want == "") || f.framework != "pytest" {
 			t.Errorf("%s: %q, %v", args, got, err)
 		}
 	}

@@ -28,13 +28,13 @@ var documents = strings.Fields(".rst .md .txt .ipynb .yaml .yml")
 func detect(targets []target) (suiterun.Framework, error) {
 	found := map[suiterun.Framework]string{}
 	var others []target
-	untested, plain := "", plainClasses{}
+	untested := ""
 	for _, t := range targets {
 		var of suiterun.Framework
 		var err error
 		switch {
 		case t.dir || t.all:
-			if of, err = detectDir(t, plain); err != nil {
+			if of, err = detectDir(t); err != nil {
 				return "", err
 			}
 			if of == "" && !hasGoFiles(t.abs) {
@@ -50,7 +50,7 @@ func detect(targets []target) (suiterun.Framework, error) {
 		case strings.HasSuffix(t.abs, "_test.go"):
 			of = suiterun.Go
 		case strings.HasSuffix(t.abs, ".py"):
-			of = detectPython(t, plain)
+			of = detectPython(t)
 		case slices.Contains(documents, filepath.Ext(t.abs)):
 			if setupOf(t.abs).found {
 				of = suiterun.Pytest
@@ -70,7 +70,7 @@ func detect(targets []target) (suiterun.Framework, error) {
 		names = append(names, f)
 	}
 	slices.Sort(names)
-	others = slices.DeleteFunc(others, func(t target) bool { return slices.ContainsFunc(names, t.helps) })
+	others = slices.DeleteFunc(others, func(t target) bool { return len(names) > 0 && t.helps(names[0], targets) })
 	switch {
 	case untested != "" && found[suiterun.Go] == "":
 		return "", noTests(untested)
@@ -85,9 +85,11 @@ func detect(targets []target) (suiterun.Framework, error) {
 }
 
 // helps reports whether a file without tests is a source that a framework takes beside its tests, as tests/*.py names it.
-func (t target) helps(framework suiterun.Framework) bool {
+func (t target) helps(framework suiterun.Framework, all []target) bool {
 	if framework == suiterun.Go {
-		return filepath.Ext(t.abs) == ".go"
+		return filepath.Ext(t.abs) == ".go" && slices.ContainsFunc(all, func(test target) bool {
+			return strings.HasSuffix(test.abs, "_test.go") && filepath.Dir(test.abs) == filepath.Dir(t.abs)
+		})
 	}
 	return filepath.Ext(t.abs) == ".py" && !chunks.IsPythonProgram(head(t.abs))
 }
@@ -105,10 +107,10 @@ func hasGoFiles(dir string) bool {
 	return false
 }
 
-func detectDir(t target, plain plainClasses) (suiterun.Framework, error) {
+func detectDir(t target) (suiterun.Framework, error) {
 	setup := setupOf(t.abs)
 	golang, python, pytest := false, false, setup.found
-	looked := 0
+	looked, seen := 0, newClasses()
 	for file := range testFiles(t.abs, testFilesSought) {
 		looked++
 		far := looked > testFilesLooked // tests of another language there are taken for somebody else's
@@ -120,7 +122,10 @@ func detectDir(t target, plain plainClasses) (suiterun.Framework, error) {
 			golang = golang || !far || !python
 		case isPythonTest(name) || setup.holds(file):
 			python = true
-			pytest = pytest || plain.looksLikePytest(file) || !strings.HasPrefix(name, "test") && !onlyBases(head(file)) // unittest takes test*.py
+			pytest = pytest || looksLikePytest(file) || !strings.HasPrefix(name, "test") && !onlyBases(head(file)) // unittest takes test*.py
+			if !pytest {
+				seen.add(file)
+			}
 		case !python && isForUnittest(file):
 			python = true
 		}
@@ -130,7 +135,7 @@ func detectDir(t target, plain plainClasses) (suiterun.Framework, error) {
 		return suiterun.Go, nil
 	case golang:
 		return "", refuse("%s holds Go and Python tests: name the --framework, or run them one after the other", t.word)
-	case python && pytest:
+	case python && (pytest || seen.needPytest()):
 		return suiterun.Pytest, nil
 	case python:
 		return suiterun.Unittest, nil
@@ -170,6 +175,11 @@ func testFiles(dir string, most int) iter.Seq[string] {
 // isEnvironment reports whether a directory is a virtual environment, or one of conda: its tests are those of others.
 func isEnvironment(dir string) bool {
 	return holds(filepath.Join(dir, "pyvenv.cfg"), "") || isDir(filepath.Join(dir, "conda-meta"))
+}
+
+func isFile(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular()
 }
 
 func isDir(path string) bool {
@@ -218,11 +228,12 @@ func isForUnittest(path string) bool {
 }
 
 // detectPython tells the framework of a Python file, "" for a plain program.
-func detectPython(t target, plain plainClasses) suiterun.Framework {
+func detectPython(t target) suiterun.Framework {
 	name := filepath.Base(t.abs)
-	setup := setupOf(t.abs)
+	setup, seen := setupOf(t.abs), newClasses()
+	seen.add(t.abs)
 	switch {
-	case setup.found && isPythonTest(name) || setup.holds(t.abs) || plain.looksLikePytest(t.abs) || setup.findsIn(head(t.abs)):
+	case setup.found && isPythonTest(name) || setup.holds(t.abs) || looksLikePytest(t.abs) || seen.needPytest() && (isPythonTest(name) || testMethod.Match(head(t.abs))) || setup.findsIn(head(t.abs)):
 		return suiterun.Pytest
 	case bytes.Contains(head(t.abs), []byte("unittest")):
 		return suiterun.Unittest
@@ -235,7 +246,7 @@ func detectPython(t target, plain plainClasses) suiterun.Framework {
 }
 
 func head(path string) []byte {
-	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // to open a named pipe waits for a writer
+	if !isFile(path) { // to open a named pipe waits for a writer
 		return nil
 	}
 	f, err := os.Open(path)

@@ -60,19 +60,7 @@ func (p *Suite) locate(bundle string, targets []target) error {
 
 // workspace is the directory of the go.work that names a module, and the parts of that directory in the workspace; "" where Go uses none.
 func workspace(module string) (root string, ship []string) {
-	root = Above(module, "go.work")
-	if root == "" || os.Getenv("GOWORK") == "off" {
-		return "", nil
-	}
-	file, err := modfile.ParseWork("go.work", head(filepath.Join(root, "go.work")), nil)
-	if err != nil {
-		return "", nil // Go says best what is wrong
-	}
-	for _, use := range file.Use {
-		if dir := filepath.Clean(filepath.FromSlash(use.Path)); filepath.IsLocal(dir) {
-			ship = append(ship, filepath.ToSlash(dir))
-		}
-	}
+	root, ship = workspaceUses(module)
 	rel, err := filepath.Rel(root, module)
 	switch {
 	case err != nil || !slices.Contains(ship, filepath.ToSlash(rel)):
@@ -86,6 +74,35 @@ func workspace(module string) (root string, ship []string) {
 		}
 	}
 	return root, ship
+}
+
+// workspaceUses is the directory of the go.work that counts in a directory, and the modules that it has within its own; "" where none counts.
+func workspaceUses(at string) (root string, dirs []string) {
+	root = Above(at, "go.work")
+	if root == "" || os.Getenv("GOWORK") == "off" {
+		return "", nil
+	}
+	file, err := modfile.ParseWork("go.work", head(filepath.Join(root, "go.work")), nil)
+	if err != nil {
+		return "", nil // Go says best what is wrong
+	}
+	for _, use := range file.Use {
+		if dir := filepath.Clean(filepath.FromSlash(use.Path)); filepath.IsLocal(dir) {
+			dirs = append(dirs, filepath.ToSlash(dir))
+		}
+	}
+	return root, dirs
+}
+
+// modulesBelow are the directories of those modules in the workspace around a directory whose names begin with a prefix.
+func modulesBelow(at, prefix string) (found []string) {
+	root, dirs := workspaceUses(at)
+	for _, dir := range dirs {
+		if dir = filepath.Join(root, dir); strings.HasPrefix(moduleIn(dir), prefix) {
+			found = append(found, dir)
+		}
+	}
+	return found
 }
 
 // Above is the closest directory at or above path that holds name, or "".

@@ -26,6 +26,7 @@ func enter(t *testing.T, files texts) {
 
 const (
 	aCase     = "import unittest\nclass A(unittest.TestCase):\n    def test_a(self): pass\n"
+	aMixin    = "class TestMix:\n    def test_a(self): pass\n"
 	aFunction = "def test_a(): pass\n"
 	aDoctest  = "'''\n>>> 1\n2\n'''\n"
 )
@@ -49,6 +50,17 @@ func TestWhatIsNamedRunsByItsFramework(t *testing.T) {
 		"a helper among tests":   {texts{"test_a.py": aCase, "util.py": "X = 1"}, "test_a.py util.py", "unittest test_a.py util.py", ""},
 		"all files of Go":        {texts{"a.go": "package a\nfunc TestNo() {}", "b_test.go": "package a", "a_test.go": "package a\nfunc TestA() {}"}, "a.go a_test.go b_test.go", "go .::TestA", ""},
 		"a base without tests":   {texts{"base_test.py": "class B(unittest.TestCase): pass", "testa.py": aCase}, ".", "unittest .", ""},
+		"a mixin":                {texts{"test_a.py": aMixin + "class A(\n  TestMix, unittest.TestCase,\n): pass"}, ".", "unittest .", ""},
+		"one of another file":    {texts{"test_a.py": aMixin, "test_b.py": "from test_a import TestMix as M\nclass A(M, TestCase): pass"}, ".", "unittest .", ""},
+		"one that is not mixed":  {texts{"test_a.py": aMixin + aCase}, ".", "pytest .", ""},
+		"plain bases":            {texts{"b.py": aMixin + aCase, "test_a.py": "from . import b\nclass C(ABC): pass\nclass TestA(b.TestMix, C): pass\n" + aCase}, ".", "pytest .", ""},
+		"bases in a circle":      {texts{"test_a.py": "from test_a import *\nclass TestA(TestB, X): pass\nclass TestB(TestA): pass\n" + aCase}, ".", "unittest .", ""},
+		"a class under test":     {texts{"b.py": aMixin, "test_a.py": "from b import TestMix\n" + aCase}, ".", "unittest .", ""},
+		"a helper function":      {texts{"test_a.py": "def test_file(name): pass\n" + aCase + "X = test_file(1)"}, ".", "unittest .", ""},
+		"one with a fixture":     {texts{"test_a.py": "def test_a(tmp_path): pass\n" + aCase}, ".", "pytest .", ""},
+		"pytest among imports":   {texts{"test_a.py": "import os, pytest\n" + aCase}, ".", "pytest .", ""},
+		"a module's namesake":    {texts{"go.mod": "module m", "a_test.go": "", "m": "", "b/b_test.go": ""}, "m m/b", "go .:: ./b::", ""},
+		"modules of a workspace": {texts{"go.work": "use .\nuse ./b", "go.mod": "module m", "m/a_test.go": "", "b/go.mod": "module m/b", "b/b_test.go": ""}, "m/...", "go ./... ./b/...", ""},
 		"files of both":          {texts{"t/a_test.py": aCase, "t/testb.py": aCase}, "t", "pytest t", "t/testb.py"},
 		"and pytest is set up":   {texts{"pytest.ini": "", "t/a_test.py": aCase, "t/testb.py": aCase}, "t", "pytest t", ""},
 		"load_tests":             {texts{"test_a.py": aFunction + "def load_tests(*a): pass"}, "test_a.py", "pytest test_a.py", "of test_a.py"},

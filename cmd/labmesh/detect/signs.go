@@ -3,8 +3,6 @@ package detect
 import (
 	"bytes"
 	"cmp"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -16,51 +14,48 @@ import (
 
 // Tests that pytest sees and unittest does not.
 var (
-	pytestSign   = regexp.MustCompile(`(?m)^(import pytest\b|from pytest\b|(async )?def test|@pytest\.)`)
+	pytestSign   = regexp.MustCompile(`(?m)^(import ([\w.]+, *)*pytest\b|from pytest\b|[ \t]*@pytest\.)`)
+	topFunction  = regexp.MustCompile(`\n(?:async )?def (test\w*)(\(\s*\))?`)
 	pytestClass  = regexp.MustCompile(`(?m)^class Test\w*\s*(\(\s*(object)?\s*\)\s*)?:.*\n([ \t]+.*\n|[ \t\r]*\n)*?[ \t]+(async )?def test`) // without a base
 	testFunction = regexp.MustCompile(`(?m)^test\w*\s*=|^(if|try|else|for|with)\b.*:\s*\n([ \t]+.*\n|[ \t\r]*\n)*?[ \t]+(async )?def test\w*\(\s*([^s\s]|s[^e])`)
-	derivedClass = regexp.MustCompile(`(?m)^class Test\w*\s*\(\s*([\w.]+)\s*\)\s*:`)
 	importsFrom  = regexp.MustCompile(`(?m)^from\s+\.*([\w.]+)\s+import\s+(\([^)]*\)|.*)`)
-	noBase       = regexp.MustCompile(`(?m)^(class Test\w*)(\[.*\])?(\(\s*(object|(abc\.)?ABC),?\s*\))?:`)
 	bareTest     = regexp.MustCompile(`(?m)^(async )?def test_\w*\(\s*\)`)
 )
 
 // makesSuite is a function test_suite that makes a suite of unittest, as setuptools and Zope once asked for. It is no test.
 var makesSuite = regexp.MustCompile(`(?m)^def test_suite\(\):.*\n([ \t]+.*\n|[ \t\r]*\n)*?[ \t]+.*(TestSuite|makeSuite|loadTestsFrom|findTestCases)`)
 
-// looksLikePytest reports whether a Python file has tests that unittest would not see.
-func (p plainClasses) looksLikePytest(path string) bool {
-	text, name, dir := bytes.TrimPrefix(head(path), []byte("\ufeff")), filepath.Base(path), filepath.Dir(path)
+// pythonText is the beginning of a Python file.
+func pythonText(path string) []byte { return bytes.TrimPrefix(head(path), []byte("\ufeff")) }
+
+// looksLikePytest reports whether a Python file uses pytest, or has test functions. It does not look at classes.
+func looksLikePytest(path string) bool {
+	text, name := pythonText(path), filepath.Base(path)
 	if bytes.Contains(text, []byte("def test_suite(")) {
 		text = makesSuite.ReplaceAll(text, nil)
 	}
-	switch {
-	case name == "conftest.py" || pytestSign.Match(text) || pytestClass.Match(text):
+	if name == "conftest.py" || bytes.Contains(text, []byte("pytest")) && pytestSign.Match(text) || hasFunctions(text) {
 		return true
-	case !isPythonTest(name):
-		return false
-	case testFunction.Match(text) || p.ownBase(dir, text):
-		return true
-	case bytes.Contains(text, []byte("TestCase")): // what follows may be a mixin of it, or a helper
-		return false
 	}
-	return pytestClass.Match(noBase.ReplaceAll(chunks.PythonCode(text), []byte("$1:"))) || importsPlain(dir, text)
+	return isPythonTest(name) && (testFunction.Match(text) || !bytes.Contains(text, []byte("TestCase")) && importsFunctions(filepath.Dir(path), text))
 }
 
-// importsPlain reports whether a file has tests that are in no TestCase by way of a module of its project: it takes functions
-// of that, or a base that has no base itself.
-func importsPlain(dir string, text []byte) bool {
-	classes := derivedClass.FindAllSubmatch(text, -1)
+// hasFunctions reports whether a file defines test functions. One with parameters that is called beside a TestCase is a helper.
+func hasFunctions(text []byte) bool {
+	return slices.ContainsFunc(topFunction.FindAllSubmatch(slices.Concat([]byte("\n"), text), -1), func(m [][]byte) bool {
+		call := string(m[1]) + "("
+		return len(m[2]) > 0 || !bytes.Contains(text, []byte("TestCase")) || bytes.Count(text, []byte(call)) == bytes.Count(text, []byte("def "+call))
+	})
+}
+
+// importsFunctions reports whether a file takes test functions from a module of its project.
+func importsFunctions(dir string, text []byte) bool {
 	for _, from := range importsFrom.FindAllSubmatch(text, -1) {
-		if bytes.HasPrefix(from[2], []byte("*")) && bareTest.Match(source(dir, string(from[1]))) {
-			return true
-		}
 		for _, name := range importedNames(from[2]) {
-			base := slices.ContainsFunc(classes, func(class [][]byte) bool { return string(class[1]) == name })
-			if !base && !strings.HasPrefix(name, "test_") {
+			if name != "*" && !strings.HasPrefix(name, "test_") {
 				continue
 			}
-			if regexp.MustCompile(`(?m)^(class|def) ` + regexp.QuoteMeta(name) + `\s*(\(\s*(object)?\s*\)\s*)?:`).Match(source(dir, string(from[1]))) {
+			if other := head(sourceFile(dir, string(from[1]))); name == "*" && bareTest.Match(other) || bytes.Contains(other, []byte("def "+name+"()")) {
 				return true
 			}
 		}
@@ -68,49 +63,17 @@ func importsPlain(dir string, text []byte) bool {
 	return false
 }
 
-// source is the text of a module, as found from a directory or the nearest above it; nil where there is none.
-func source(dir, module string) []byte {
+// sourceFile is the file of a module, as found from a directory or the nearest above it; "" where there is none.
+func sourceFile(dir, module string) string {
 	path := strings.ReplaceAll(module, ".", "/")
 	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		for _, file := range []string{path + ".py", path + "/__init__.py"} {
-			if text := head(filepath.Join(dir, file)); text != nil {
-				return text
+			if file = filepath.Join(dir, file); isFile(file) {
+				return file
 			}
 		}
 	}
-	return nil
-}
-
-// plainClasses are the classes that files which do not know unittest define, by their directories, as far as these were read.
-type plainClasses map[string]map[string]bool
-
-// ownBase reports whether a class of tests has such a base beside it.
-func (p plainClasses) ownBase(dir string, text []byte) bool {
-	for line := range bytes.Lines(text) {
-		if !bytes.HasPrefix(line, []byte("class Test")) || bytes.Contains(line, []byte("TestCase)")) {
-			continue // the pattern takes long
-		}
-		return slices.ContainsFunc(derivedClass.FindAllSubmatch(text, -1), func(class [][]byte) bool {
-			return p.in(dir)[string(class[1][bytes.LastIndexByte(class[1], '.')+1:])]
-		})
-	}
-	return false
-}
-
-func (p plainClasses) in(dir string) map[string]bool {
-	if p[dir] != nil {
-		return p[dir]
-	}
-	p[dir] = map[string]bool{}
-	files, _ := fs.Glob(os.DirFS(dir), "*.py") // the pattern is right
-	for _, file := range files[:min(len(files), testFilesLooked)] {
-		if text := head(filepath.Join(dir, file)); !bytes.Contains(text, []byte("unittest")) && !bytes.Contains(text, []byte("TestCase")) {
-			for _, class := range anyClass.FindAllSubmatch(text, -1) {
-				p[dir][string(class[1])] = true
-			}
-		}
-	}
-	return p[dir]
+	return ""
 }
 
 // Tests of unittest in a file that does not name it.
@@ -144,7 +107,7 @@ func gathers(path string) (framework suiterun.Framework) {
 	text := head(path)
 	for _, from := range importsFrom.FindAllSubmatch(text, -1) {
 		if framework != suiterun.Pytest {
-			framework = cmp.Or(testsNamed(source(filepath.Dir(path), string(from[1])), importedNames(from[2])), framework)
+			framework = cmp.Or(testsNamed(head(sourceFile(filepath.Dir(path), string(from[1]))), importedNames(from[2])), framework)
 		}
 	}
 	if framework != "" && chunks.IsPythonProgram(text) {

@@ -5,7 +5,6 @@ package detect
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -47,27 +46,11 @@ type Suite struct {
 	AsksThreads bool // some test looks at how many threads BLAS or OpenMP have
 }
 
-// target is one path of the command line.
-type target struct {
-	word string
-	abs  string // without what follows ::, and without /...
-	node string // what follows ::, with the colons
-	all  bool   // it ended in /...
-	dir  bool
-
-	imported bool // it was an import path of Go, which means no package below it
-}
-
 // Find finds out what is to be run, and how.
 func Find(ask Ask) (p Suite, err error) {
-	targets := make([]target, len(ask.Words))
-	for i, w := range ask.Words {
-		if targets[i], err = parseTarget(w); err != nil && len(ask.Command) == 0 {
-			targets[i], err = parseTarget(undotted(w))
-		}
-		if err != nil {
-			return p, err
-		}
+	targets, err := parseTargets(ask.Words, len(ask.Command) == 0)
+	if err != nil {
+		return p, err
 	}
 	p.Name, p.Args = strings.Join(ask.Words, " "), ask.Args
 	switch {
@@ -117,55 +100,6 @@ func choosing(option string, keywords []string) (args []string) {
 // refuse is an error about what was asked.
 func refuse(format string, args ...any) error {
 	return labmesh.Refuse(labmesh.Invalid, format, args...)
-}
-
-func parseTarget(word string) (t target, err error) {
-	t = target{word: word}
-	path, node, isNode := strings.Cut(word, "::")
-	if isNode {
-		t.node = "::" + node
-	}
-	if path, t.all = strings.CutSuffix(path, "/..."); path == "..." {
-		path, t.all = ".", true
-	}
-	if t.abs, err = filepath.Abs(path); err != nil {
-		return t, fmt.Errorf("find %s: %w", path, err)
-	}
-	info, err := os.Stat(t.abs)
-	if dir := packageDir(path); err != nil && dir != "" {
-		t.abs, t.dir, t.imported = dir, true, true
-		return t, nil
-	}
-	if err != nil && strings.Contains(path, "...") {
-		return t, refuse("%s: of Go's patterns only DIRECTORY/... is known; $(go list %[1]s) names its packages", word)
-	}
-	if err != nil {
-		return t, refuse("there is no test file %s: %v", word, err)
-	}
-	t.dir = info.IsDir()
-	return t, nil
-}
-
-// undotted is the path for a name as unittest takes and prints it, such as tests.test_a.Class.test_b. Any other word stays.
-func undotted(word string) string {
-	names := strings.Split(word, ".")
-	if strings.ContainsAny(word, "/:") || slices.Contains(names, "") || names[len(names)-1] == "py" {
-		return word
-	}
-	for _, root := range []string{".", "src"} {
-		for n := len(names); n > 0; n-- {
-			at := filepath.Join(root, filepath.Join(names[:n]...))
-			switch own := filepath.Join(at, "__init__.py"); {
-			case holds(at+".py", ""):
-				return strings.Join(append([]string{at + ".py"}, names[n:]...), "::")
-			case n == len(names) && isDir(at):
-				return at
-			case n < len(names) && (holds(own, "def "+names[n]+"(") || holds(own, "class "+names[n]+"(")):
-				return strings.Join(append([]string{own}, names[n:]...), "::")
-			}
-		}
-	}
-	return word
 }
 
 // address writes the targets as the framework takes them, from the root.

@@ -309,8 +309,8 @@ func TestLinkedDirectoriesHoldTests(t *testing.T) {
 		must.Do(t, os.Symlink(to, filepath.Join(root, link)))
 	}
 	for _, dir := range []string{"tests", "tests/linked", "loop"} {
-		of := must.Get(parseTarget(filepath.Join(root, dir)))(t)
-		framework, err := detectDir(of, plainClasses{})
+		of := must.Get(parseTarget(filepath.Join(root, dir), false))(t)
+		framework, err := detectDir(of)
 		if n := pythonTests(of); framework != "pytest" || err != nil || n != 2 {
 			t.Errorf("%s: %s, %d files, %v", dir, framework, n, err)
 		}

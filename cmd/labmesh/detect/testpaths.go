@@ -35,3 +35,11 @@ func TestPaths(file string, overrides []string, modules bool) (paths []string) {
 	}
 	return paths
 }
+
+// Shadowed is the configuration of pytest in this directory, where pytest would take one further down when it is given these paths; else "".
+func Shadowed(paths []string) string {
+	if own := configIn("."); own != (&Suite{Root: ".", Paths: paths}).configFile() {
+		return own
+	}
+	return ""
+}
