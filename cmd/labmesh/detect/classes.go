@@ -15,6 +15,7 @@ const basesDeep = 12
 var (
 	classHead = regexp.MustCompile(`^class (\w+)(?:\[.*?\])?\s*(?:\(((?:[^()]|\([^()]*\))*)\))?\s*:`)
 	takesFrom = regexp.MustCompile(`^from\s+\.*([\w.]*)\s+import\s+(\([^)]*\)|.*)`)
+	likeCase  = regexp.MustCompile(`Test|Case`)
 	// noBase is what stands among the bases of a class, and makes no TestCase of it.
 	noBase = regexp.MustCompile(`#.*|\[.*?\]|\w+\s*=[^,]*|\b(object|(abc\.)?ABC|(\w+\.)?Generic)\b`)
 )
@@ -35,7 +36,7 @@ type module struct {
 	stars   []string          // modules of which it takes all
 }
 
-// classes tells those of tests that only pytest runs from the mixins of unittest. A base that is not in the project counts as a TestCase.
+// classes tells those of tests that only pytest runs from the mixins of unittest. A base that is not in the project may be a TestCase.
 type classes struct {
 	modules map[string]*module // by their files
 	plain   []*class           // called Test…, with tests, and no TestCase
@@ -51,12 +52,12 @@ func (c *classes) add(file string) {
 		if m.classes[name] == nil && (!named || len(m.classes) > 0) { // beside its own, an imported one may be what is tested
 			continue
 		}
-		switch line, whole := c.lineage(c.find(m, name, basesDeep)); {
-		case !whole:
+		switch line, unknown := c.lineage(c.find(m, name, basesDeep)); {
+		case slices.ContainsFunc(unknown, likeCase.MatchString):
 			for _, one := range line {
 				one.mixed = true
 			}
-		case named && slices.ContainsFunc(line, func(one *class) bool { return one.tests }):
+		case named && len(unknown) == 0 && slices.ContainsFunc(line, func(one *class) bool { return one.tests }):
 			c.plain = append(c.plain, line[0])
 		}
 	}
@@ -67,24 +68,26 @@ func (c *classes) needPytest() bool {
 	return slices.ContainsFunc(c.plain, func(one *class) bool { return !one.mixed })
 }
 
-// lineage is a class with all that it builds on, and whether each of these was found.
-func (c *classes) lineage(first *class) (line []*class, whole bool) {
+// lineage is a class with all that it builds on, and the names of those that were not found.
+func (c *classes) lineage(first *class) (line []*class, unknown []string) {
 	if first == nil {
-		return nil, false
+		return nil, nil
 	}
-	line, whole = []*class{first}, true
+	line = []*class{first}
 	for i := 0; i < len(line); i++ {
 		for _, name := range line[i].bases {
 			base := c.find(line[i].in, name, basesDeep)
 			if base == line[i] { // it has taken the name of what was imported
 				base = c.imported(base.in, name, basesDeep)
 			}
-			if whole = whole && base != nil; base != nil && !slices.Contains(line, base) {
+			if base == nil {
+				unknown = append(unknown, name)
+			} else if !slices.Contains(line, base) {
 				line = append(line, base)
 			}
 		}
 	}
-	return line, whole
+	return line, unknown
 }
 
 // find is the class that a module calls so; nil where that is not known.

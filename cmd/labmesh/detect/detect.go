@@ -233,7 +233,8 @@ func detectPython(t target) suiterun.Framework {
 	setup, seen := setupOf(t.abs), newClasses()
 	seen.add(t.abs)
 	switch {
-	case setup.found && isPythonTest(name) || setup.holds(t.abs) || looksLikePytest(t.abs) || seen.needPytest() && (isPythonTest(name) || testMethod.Match(head(t.abs))) || setup.findsIn(head(t.abs)):
+	case setup.found && isPythonTest(name) || setup.holds(t.abs) || looksLikePytest(t.abs) || setup.findsIn(head(t.abs)),
+		seen.needPytest() && (isPythonTest(name) || testMethod.Match(head(t.abs))):
 		return suiterun.Pytest
 	case bytes.Contains(head(t.abs), []byte("unittest")):
 		return suiterun.Unittest

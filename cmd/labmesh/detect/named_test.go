@@ -56,6 +56,7 @@ func TestWhatIsNamedRunsByItsFramework(t *testing.T) {
 		"plain bases":            {texts{"b.py": aMixin + aCase, "test_a.py": "from . import b\nclass C(ABC): pass\nclass TestA(b.TestMix, C): pass\n" + aCase}, ".", "pytest .", ""},
 		"bases in a circle":      {texts{"test_a.py": "from test_a import *\nclass TestA(TestB, X): pass\nclass TestB(TestA): pass\n" + aCase}, ".", "unittest .", ""},
 		"a class under test":     {texts{"b.py": aMixin, "test_a.py": "from b import TestMix\n" + aCase}, ".", "unittest .", ""},
+		"mixed with another":     {texts{"test_a.py": aMixin + "class TestB(TestMix, lib.Async): pass"}, ".", "pytest .", ""},
 		"a helper function":      {texts{"test_a.py": "def test_file(name): pass\n" + aCase + "X = test_file(1)"}, ".", "unittest .", ""},
 		"one with a fixture":     {texts{"test_a.py": "def test_a(tmp_path): pass\n" + aCase}, ".", "pytest .", ""},
 		"pytest among imports":   {texts{"test_a.py": "import os, pytest\n" + aCase}, ".", "pytest .", ""},
