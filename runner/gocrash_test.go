@@ -65,16 +65,16 @@ func TestAGoTestThatHangsSaysWhere(t *testing.T) {
 	t.Parallel()
 	needProgram(t, "go")
 	got := runChunk(t, map[string]string{"go.mod": "module m\n", "a_test.go": `package m
-import ("testing"; "time")
+import ("os/exec"; "testing"; "time")
 func TestWaits(t *testing.T) { t.Parallel() }
 func TestHangs(t *testing.T) {
 	for i := 0; i < 500; i++ { go func() { time.Sleep(time.Hour) }() }
 	t.Run("waits", (*testing.T).Parallel)
 	t.Run("in", func(*testing.T) { <-make(chan int) })
 }
-func TestHangsBeforeItsSubtests(t *testing.T) { t.Run("waits", (*testing.T).Parallel); time.Sleep(time.Hour) }
+func TestHangsBeforeItsSubtests(t *testing.T) { t.Run("waits", (*testing.T).Parallel); exec.Command("sh", "-c", "trap '' QUIT; sleep 600").Run() }
 `}, suite.Config{Framework: suite.Go, Cases: ids(".::TestWaits .::TestHangs .::TestHangsBeforeItsSubtests"), CaseTimeout: 3})
 	got.want(t, ".::TestWaits", labmesh.TestPassed, "")
 	got.want(t, ".::TestHangs", labmesh.TestTimeout, " [chan receive]:\nm.TestHangs.func2\n\ta_test.go:7\n\ngoroutine")
-	got.want(t, ".::TestHangsBeforeItsSubtests", labmesh.TestTimeout, "a_test.go:9")
+	got.want(t, ".::TestHangsBeforeItsSubtests", labmesh.TestTimeout, "]:\nos/exec.(*Cmd).Run\n")
 }

@@ -69,13 +69,17 @@ func (h *goHang) stacks() string {
 	return strings.Join(all[:min(len(all), stacksMax)], "\n\n")
 }
 
-// framesOf are the calls in the stack of a goroutine, without those of the runtime and of package testing.
+// framesOf are the calls in the stack of a goroutine, without those of the runtime and of package testing, and without what the
+// standard library does within the innermost call to it.
 func framesOf(stack string) string {
-	var frames strings.Builder
-	for _, m := range goFrame.FindAllStringSubmatch(stack, -1) {
-		if !goOwn.MatchString(m[1]) {
-			frames.WriteString("\n" + m[1] + "\n\t" + m[2])
-		}
+	frames := slices.DeleteFunc(goFrame.FindAllStringSubmatch(stack, -1), func(m []string) bool { return goOwn.MatchString(m[1]) })
+	first := slices.IndexFunc(frames, func(m []string) bool {
+		pkg, _, _ := strings.Cut(m[1], ".")
+		return !strings.Contains(m[2], "/src/"+pkg+"/")
+	})
+	var text strings.Builder
+	for _, m := range frames[max(first-1, 0):] {
+		text.WriteString("\n" + m[1] + "\n\t" + m[2])
 	}
-	return frames.String()
+	return text.String()
 }
