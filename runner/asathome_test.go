@@ -402,3 +402,13 @@ func TestUnittestTakesTestsInTheOrderOfTheirNames(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestAUnittestThatCannotBeMadeSkipsNoOthers(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "python3")
+	const cases = "import unittest\nclass T(unittest.TestCase):\n    def __init__(self, name): raise unittest.SkipTest('early')\n    def test_1(self): pass\n"
+	got := runChunk(t, map[string]string{"test_a.py": cases}, suite.Config{Framework: suite.Unittest, Collect: true}).collected
+	if len(got) != 1 || !strings.Contains(got[0].Error, "SkipTest: early") {
+		t.Errorf("%+v", got)
+	}
+}

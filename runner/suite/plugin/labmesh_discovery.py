@@ -149,15 +149,18 @@ def collect(plan, events, opts):
             if file not in files:
                 events.write("importing", id=file)
                 files[file] = {}  # its tests, by the path at which they have their turn
+                module = None
                 try:
-                    for by, *one in list(chosen(load(file, starts), file, paths, opts.pattern, events)):
+                    module = load(file, starts)
+                    for by, *one in list(chosen(module, file, paths, opts.pattern, events)):
                         files[file].setdefault(by if "::" in by else path, []).append(one)
-                except unittest.SkipTest as e:
-                    helpers.say_skipped(events, plan.get("share"), file, str(e))
                 except KeyboardInterrupt:
                     raise
-                except BaseException:
-                    events.write("error", id=file, text=helpers.clip(traceback.format_exc()))
+                except BaseException as e:
+                    if module is None and isinstance(e, unittest.SkipTest):  # from the __init__ of a test it ends unittest
+                        helpers.say_skipped(events, plan.get("share"), file, str(e))
+                    else:
+                        events.write("error", id=file, text=helpers.clip(traceback.format_exc()))
             for test, name, suites in files[file].pop(path, ()):
                 if id(test) in taken:  # each run of it has a verdict
                     test = copy.copy(test)
