@@ -21,7 +21,8 @@ import (
 type event struct {
 	Kind    string              `json:"e"`
 	ID      string              `json:"id"`
-	Of      string              `json:"of"` // of a run that nobody has collected: the test that it repeats, else its own id
+	More    []string            `json:"more"` // items that were collected after that one
+	Of      string              `json:"of"`   // of a run that nobody has collected: the test that it repeats, else its own id
 	Text    string              `json:"text"`
 	Verdict labmesh.TestVerdict `json:"verdict"`
 	Seconds float64             `json:"seconds"`
@@ -147,11 +148,7 @@ func (s *session) line(line []byte) {
 	}
 	switch e.Kind {
 	case kindItem:
-		s.found.items = append(s.found.items, e.ID)
-		if s.c.conf.Share != nil && !s.cases[e.ID] && !s.c.released[e.ID] {
-			s.cases[e.ID] = true
-			s.c.conf.Cases = append(s.c.conf.Cases, e.ID)
-		}
+		s.collected(append([]string{e.ID}, e.More...))
 	case kindListed:
 		s.found.listed = true
 		if s.c.a.Collects != nil {
@@ -209,6 +206,17 @@ func (s *session) line(line []byte) {
 	case kindDone:
 		s.done, s.code, s.failedBy, s.found.importing = true, e.Code, e.Text, ""
 		s.c.setUp(e.Setups)
+	}
+}
+
+// collected takes tests that the interpreter has found. Those of a share are its cases.
+func (s *session) collected(ids []string) {
+	s.found.items = append(s.found.items, ids...)
+	for _, id := range ids {
+		if s.c.conf.Share != nil && !s.cases[id] && !s.c.released[id] {
+			s.cases[id] = true
+			s.c.conf.Cases = append(s.c.conf.Cases, id)
+		}
 	}
 }
 

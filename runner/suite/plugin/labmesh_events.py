@@ -19,6 +19,7 @@ from types import SimpleNamespace
 
 TEXT_MAX = 40000  # characters of one message; text.go cuts it further, and keeps its reason
 ID_MAX = 8000  # characters of an id that stays as it is
+ITEMS_MAX = 10  # in one event: events.go reads lines of 1 MiB, and a character of an id may take 12 bytes
 NAME_MAX = 2048  # bytes of a name, and of parameters, in the ledger
 PLACE = re.compile(r"^((?:\.\./)*)([^\s:/][^\s:]*\.py)(?=:\d+: )", re.MULTILINE)  # in a traceback of pytest
 TORN_DOWN = re.compile(r"\n(in teardown: (?:fixture |tearDown).{0,2000}\n)")  # suite/teardown.go goes by such a line
@@ -76,6 +77,11 @@ class Events:
         data, fd = (_own.dumps(more) + "\n").encode("ascii"), self._file.fd()
         while data:
             data = data[_own.write(fd, data):]
+
+    def items(self, names: "list[str]") -> None:
+        """Says which tests were collected. No test begins before that, in any interpreter."""
+        for at in range(0, len(names), ITEMS_MAX):
+            self.write("item", id=names[at], more=names[at + 1:at + ITEMS_MAX])
 
 
 class Claims:

@@ -153,8 +153,7 @@ class Plugin:
     def collected(self, session: "Session") -> None:
         """Says which items were chosen, or which of those asked for are not there."""
         if self.want is None:
-            for item in session.items:
-                self.events.write("item", id=self.id_of(item))
+            self.events.items([self.id_of(item) for item in session.items])
         else:
             missing = self.want.difference(self.id_of(item) for item in session.items)
             for nodeid in self.plan["cases"]:
