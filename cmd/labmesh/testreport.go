@@ -266,6 +266,9 @@ func (p *page) names(title string, which func(*suite.Result) bool) {
 
 // slowest lists the n tests that took longest.
 func (p *page) slowest(n int) {
+	if n == 0 {
+		return
+	}
 	ran := slices.DeleteFunc(slices.Clone(p.rep.Results), func(r suite.Result) bool { return r.Verdict == "" })
 	slices.SortStableFunc(ran, func(x, y suite.Result) int { return cmp.Compare(y.Last().Seconds, x.Last().Seconds) })
 	if n = min(n, len(ran)); n == 0 {
