@@ -89,7 +89,7 @@ func (c *chunk) guess(times *estimate.Times, now time.Time) {
 	}
 	c.guessed, c.rest = now, 0
 	at, sofar := c.next(), c.running(0, now)
-	for it := range c.left {
+	for it, before := range c.left {
 		if it.reported == c {
 			continue
 		}
@@ -97,8 +97,9 @@ func (c *chunk) guess(times *estimate.Times, now time.Time) {
 		if it.guess = e.Seconds; c.starts == nil && it.file == at.file && at.Case.Seconds == 0 {
 			it.guess = e.Beside(sofar)
 		}
-		c.left[it] = it.guess
-		c.rest += it.guess
+		if c.rest += it.guess; it.guess != before { // to write them all takes most of the time of a plan
+			c.left[it] = it.guess
+		}
 	}
 	for _, start := range c.starts {
 		c.rest += start

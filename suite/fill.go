@@ -180,7 +180,9 @@ func (p *plan) onward(s slot) []*item {
 		}
 	}
 	reach := 0 // of later: so many are to be taken, however long they take
-	switch it := later[longest]; {
+	switch it, slack := later[longest], p.slack(s, later[longest:]); {
+	case p.urgent(it) && longest > 0 && slack > max(growLeast, later[0].guess/s.w.Speed()): // it could not come back, and would idle at the end
+		later, goal = later[:longest], min(goal, slack)
 	case p.urgent(it) && p.passes(s, later[:longest], it):
 		later = later[longest:]
 	case p.urgent(it): // nothing is to come between
@@ -193,11 +195,20 @@ func (p *plan) onward(s slot) []*item {
 		seconds += later[n].guess
 		n++
 	}
-	share := seamShareParted
+	until := seamShareParted * p.rest()
 	if n < len(later) && later[n].unparted(slices.Concat(s.last.items, later[:n])) {
-		share = seamShare
+		until = min(seamShare*p.rest(), p.rest()+seamLateMax)
 	}
-	return later[:seam(later, n, (min(share*p.rest(), chunkSecondsMax)-s.free)*s.w.Speed()-seconds)]
+	return later[:seam(later, n, (min(until, chunkSecondsMax)-s.free)*s.w.Speed()-seconds)]
+}
+
+// slack is how many seconds before the others a slot ends that gets no more than some cases.
+func (p *plan) slack(s slot, items []*item) float64 {
+	seconds := 0.0
+	for _, it := range items {
+		seconds += it.guess
+	}
+	return p.rest() - s.free - seconds/s.w.Speed()
 }
 
 // passes reports whether a slot is to pass over cases for the sake of an urgent one. What no other interpreter can still come to needs a

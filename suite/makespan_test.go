@@ -53,6 +53,8 @@ func BenchmarkMakespan(b *testing.B) {
 		{"usual", 20, 400, 60, 0.5, even[:3], 0},
 		{"unequal machines", 20, 400, 60, 0.5, uneven, 0},
 		{"costly imports", 20, 400, 30, 4, even[:3], 0},
+		{"costly imports, a long test", 20, 400, 30, 4, even[:2], 0.3},
+		{"costly imports, few files", 5, 400, 30, 4, even[:2], 0},
 		{"costly imports, few tests", 8, 8, 12, 4, even[:2], 0},
 	} {
 		for _, known := range []bool{false, true} {
@@ -89,6 +91,42 @@ func BenchmarkMakespan(b *testing.B) {
 				b.ReportMetric(float64(chunks)/float64(b.N), "chunks")
 				b.ReportMetric(0, "ns/op")
 			})
+		}
+	}
+}
+
+// TestNoSlotIdlesBehindSlowImports: an interpreter cannot go back to tests that it has passed, and a fresh one would come too late.
+func TestNoSlotIdlesBehindSlowImports(t *testing.T) {
+	t.Parallel()
+	const start = 4
+	for name, change := range map[string]func(c *suite.Case, at, size int){
+		"a long file in the middle": func(c *suite.Case, at, size int) {
+			if at >= 400 && at < 550+30*size {
+				c.File = "test_40.py"
+			}
+		},
+		"a long test near the end": func(c *suite.Case, at, size int) {
+			if at == 990 {
+				c.Seconds = float64(2 + size)
+			}
+		},
+	} {
+		for size := range 11 {
+			list, truths := []suite.Case{}, map[string]truth{}
+			for at := range 1000 {
+				c := suite.Case{File: fmt.Sprintf("test_%02d.py", at/10), Name: fmt.Sprint("test_", at), Seconds: 0.05}
+				change(&c, at, size)
+				c.ID = c.File + "::" + c.Name
+				list, truths[c.ID] = append(list, c), truth{seconds: c.Seconds}
+			}
+			m := &model{q: suite.New(list, suite.Options{Overhead: start, Collection: start, Divisible: true}), cases: truths,
+				workers: machines(start, 1, 1), latency: 0.02, ahead: start, collection: start, files: 100}
+			if err := m.run(); err != nil {
+				t.Fatal(err)
+			}
+			if m.now > m.ideal()+1 {
+				t.Errorf("%s, size %d: it takes %.1f s in the model, and could take %.1f", name, size, m.now, m.ideal())
+			}
 		}
 	}
 }

@@ -26,6 +26,8 @@ const (
 	// One that another has begun is parted anyway. Of that it gets less: the others go past, and cannot help it later.
 	seamShare       = 1.2
 	seamShareParted = 0.8
+	// seamLateMax is by how many seconds the suite may end later for that.
+	seamLateMax = partWorth / 2
 	// chunkWorth is how many times its overhead a chunk takes, at least.
 	chunkWorth = 2.5
 	// wholeGroups is the part of a chunk that is filled with whole groups before
