@@ -161,6 +161,9 @@ func columnOf(stmt *duck.Stmt, i int) (column, error) {
 		return column{}, err
 	}
 	info, err := stmt.ColumnTypeInfo(i)
+	if err != nil && strings.HasSuffix(err.Error(), "empty name") {
+		return column{}, labmesh.Refuse(labmesh.Invalid, "query: column %d has a tuple, whose fields have no names: write a, b or {'a': a, 'b': b} for (a, b)", i+1)
+	}
 	if err != nil {
 		return column{}, err
 	}

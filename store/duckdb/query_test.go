@@ -70,6 +70,14 @@ func TestSQLDoorRefuses(t *testing.T) {
 	}
 }
 
+func TestATupleIsRefusedWithWhatToWrite(t *testing.T) {
+	t.Parallel()
+	_, err := seeded(t).Query(t.Context(), store.Query{SQL: "SELECT 1, [(2, 3)]"})
+	if labmesh.ReasonOf(err) != labmesh.Invalid || !strings.Contains(err.Error(), "column 2 has a tuple") {
+		t.Error(err)
+	}
+}
+
 func TestSQLDoorReads(t *testing.T) {
 	t.Parallel()
 	db := seeded(t)
