@@ -37,7 +37,7 @@ func runsSQL() string {
 	return casesSQL(ready.Newest{Series: "repository", Troubled: true}) + fmt.Sprintf(`,
 	runs AS (
 		SELECT repository, test, max(id) AS id, max(time) AS time, bool_or(NOT failed) AS good, max(id) FILTER (failed) AS failure,
-			NOT arg_max(failed, weight) AS ok, bool_or(NOT failed AND try > 1) AS retried, bool_or(quarantined) AS quarantined
+			NOT arg_max(failed, weight) AS ok, coalesce(min(try) FILTER (NOT failed) > 1, false) AS retried, bool_or(quarantined) AS quarantined
 		FROM cases GROUP BY repository, test, run
 	),
 	numbered AS (

@@ -117,6 +117,15 @@ func TestReports(t *testing.T) {
 	}
 }
 
+// TestWhatRanAgainForAnotherIsNotFlaky: a retry also runs the other subtests of a Go test, or the other tests of a file.
+func TestWhatRanAgainForAnotherIsNotFlaky(t *testing.T) {
+	t.Parallel()
+	db := recorded(t, []suite{{"w1", map[string]string{"beside": "pp", "retried": "fp"}}})
+	if got := rowsOf(t, db, store.Query{SQL: "SELECT name FROM flaky_tests"}); got != lines(`["retried"]`) {
+		t.Error(got)
+	}
+}
+
 // TestReportsTellRepositoriesApart whose tests have the same names.
 func TestReportsTellRepositoriesApart(t *testing.T) {
 	t.Parallel()
