@@ -234,3 +234,21 @@ func TestDiscoverEntersPackagesAlone(t *testing.T) {
 		}
 	}
 }
+
+func TestATearDownCountsAfterAClassThatSkippedItself(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "python3")
+	const tests = `import unittest
+def untidy(): raise RuntimeError("untidy")
+class A(unittest.TestCase):
+    def test_a(self): self.fail("explains the exit code")
+class B(unittest.TestCase):
+    def test_b(self): pass
+    @classmethod
+    def setUpClass(cls): `
+	for _, rest := range []string{"raise unittest.SkipTest\ntearDownModule = untidy\n", "cls.addClassCleanup(untidy); raise unittest.SkipTest\n"} {
+		got := runChunk(t, map[string]string{"test_a.py": tests + rest}, suite.Config{Framework: suite.Unittest, Cases: ids("test_a.py::A::test_a test_a.py::B::test_b")})
+		got.want(t, "test_a.py::B::test_b", labmesh.TestSkipped, "")
+		got.want(t, "test_a.py::", labmesh.TestError, "untidy")
+	}
+}

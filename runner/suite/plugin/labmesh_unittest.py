@@ -173,15 +173,18 @@ class Result(unittest.TextTestResult):
                 own = "" if entry[0] == "passed" else "\nthis test: " + entry[0]
                 entry[0] = "error"
                 entry[1].insert(0, "in teardown: %s%s\n%s" % (what, own, text))
-            return
-        self.not_set_up(what, "error", what + "\n" + text)
+        elif (what.startswith("tearDown") or not self.not_set_up(what, "error", what + "\n" + text)) and self.ended:
+            file = list(self.ended)[-1].partition("::")[0]  # its tests have their verdicts, as those of a class that skipped itself
+            self.events.write("end", id=file, of=file, verdict="error", seconds=0, text=helpers.clip("in teardown: %s\n%s" % (what, text)))
 
-    def not_set_up(self, what: str, verdict: str, text: str) -> None:
+    def not_set_up(self, what: str, verdict: str, text: str) -> bool:
         """Gives a verdict to the tests that come next, as far as they are of the class or module that what is about, as in
-        setUpClass (module.Class). A function may make many classes of one name."""
+        setUpClass (module.Class), and returns whether there are any. A function may make many classes of one name."""
         scope = what.partition(" (")[2][:-1]
         come = [entry for entry in self.tests if entry.name not in self.ended or (entry.name == self.open and not self.ran)]
         first = next((entry.kind for entry in come if scope in (entry.kind.__module__, unittest.util.strclass(entry.kind))), None)
+        if first is None:
+            return False
 
         def within(entry: Entry) -> bool:
             return entry.kind is first or entry.kind.__module__ == scope
@@ -191,6 +194,7 @@ class Result(unittest.TextTestResult):
             self.begin(entry)
             self.ended[entry.name][:2] = verdict, [text]
         self.settle()
+        return True
 
     def addError(self, test, err):
         super().addError(test, err)
