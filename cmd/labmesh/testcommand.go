@@ -36,6 +36,9 @@ func commandWords(line string, rest []string) ([]string, error) {
 // ownProgram is a test file that a line starts, which a shell would look for on the PATH.
 var ownProgram = regexp.MustCompile(`^((?:\w+=\S*\s+)*)\{file\}`)
 
+// nextCommand is a line after the first that looks like a command of its own.
+var nextCommand = regexp.MustCompile(`\S\s*\n\s*[\w./]`)
+
 // noteCommand says where a --command will not do what its paths suggest, or find what it has here.
 func (r *testRun) noteCommand() {
 	a, p := r.a, &r.p
@@ -45,6 +48,9 @@ func (r *testRun) noteCommand() {
 	line := strings.Join(p.Command, " ")
 	if len(p.Files) > 1 && !strings.Contains(line, "{file}") && !strings.Contains(line, "{files}") {
 		a.note("labmesh: the command has no {files}, so it runs once, on one worker, and chooses its tests itself")
+	}
+	if !strings.Contains(line, "\n") && nextCommand.MatchString(quotedText.ReplaceAllString(r.f.command, "''")) {
+		a.note("labmesh: the lines of the --command are arguments of %s: && between them runs each", printable(p.Command[0]))
 	}
 	if strings.Contains(p.Name, "::") {
 		a.note("labmesh: a --command gets whole files, without what follows ::; choose tests by its own arguments, after --")

@@ -43,6 +43,8 @@ func TestCommandLinesAreSplitIntoWords(t *testing.T) {
 		` a  'b c' "d 'e" f\ g `:       `["a" "b c" "d 'e" "f g"]`,
 		`a '' b`:                       `["a" "" "b"]`,
 		`"a\"b" 'c\d'`:                 `["a\"b" "c\\d"]`,
+		`--grep "a\d\\"`:               `["--grep" "a\\d\\"]`,
+		"a \\\n  b\\\nc":               `["a" "bc"]`,
 		``:                             "",
 		`a 'b`:                         "",
 		`a \`:                          "",

@@ -29,11 +29,16 @@ func splitWords(s string) (words []string, err error) {
 	in, quoted, escaped := false, rune(0), false
 	for _, r := range s {
 		switch {
-		case escaped:
-			word.WriteRune(r)
+		case escaped && r == '\n': // the line goes on
 			escaped = false
+		case escaped:
+			if quoted != 0 && !strings.ContainsRune("\"\\$`", r) {
+				word.WriteByte('\\')
+			}
+			word.WriteRune(r)
+			in, escaped = true, false
 		case r == '\\' && quoted != '\'':
-			in, escaped = true, true
+			escaped = true
 		case quoted != 0 && r == quoted:
 			quoted = 0
 		case quoted != 0:
