@@ -35,6 +35,16 @@ func (f *testFlags) goArgs(a *app, p *testPlan) error {
 	}
 	p.Choose, p.Args = nil, slices.Concat(chunks.FromGoflags(flags), p.Choose, p.Args) // the last of a name counts
 	f.failFast = f.failFast || chunks.StopsGo(p.Args)
+	if chunks.GoValue(p.Args, "p") == "1" && f.shards == "" {
+		f.shards = "1"
+		a.note("labmesh: -p 1 keeps packages from running at the same time, so the suite runs in one piece; --shards N runs N at a time")
+	}
+	if dir, asked := chunks.GoArtifacts(p.Args); asked {
+		if len(f.artifacts) == 0 {
+			f.artifactsDir = orElse(f.artifactsDir, dir)
+		}
+		f.artifacts = append(f.artifacts, "_artifacts/")
+	}
 	cover := chunks.CoverOf(p.Args)
 	if cover.Profile != "" {
 		if info, err := os.Stat(filepath.Dir(cover.Profile)); err != nil || !info.IsDir() {

@@ -34,6 +34,10 @@ func TestArgumentsForGo(t *testing.T) {
 	if err := f.goArgs(a, &p); err != nil || !f.failFast || strings.Join(p.Args, " ") != "-failfast -coverpkg ./sub/... -modfile=other.mod -race" {
 		t.Errorf("%v, %v, %q", err, f.failFast, p.Args)
 	}
+	p.Args = strings.Fields("-p 1 -artifacts -outputdir out")
+	if err := f.goArgs(a, &p); err != nil || f.shards != "1" || f.artifactsDir != "out" || strings.Join(f.artifacts, " ") != "_artifacts/" {
+		t.Errorf("%v, %+v", err, f)
+	}
 	for args, says := range map[string]string{"-bench .": "--exclusive", "-coverprofile " + filepath.Join("none", "c.out"): "no directory none"} {
 		p.Args = strings.Fields(args)
 		if err := f.goArgs(a, &p); err == nil || !strings.Contains(err.Error(), says) {

@@ -213,6 +213,15 @@ func StopsGo(args []string) bool {
 	return f.on("failfast")
 }
 
+// GoArtifacts reports whether arguments for go test ask for what tests put in t.ArtifactDir, and their -outputdir if any.
+func GoArtifacts(args []string) (dir string, asked bool) {
+	f := splitArgs(args)
+	return f.dir, f.on("artifacts")
+}
+
+// GoRuns reports whether arguments for go test let a test run.
+func GoRuns(args []string, test string) bool { return splitArgs(args).chosen(test) }
+
 // GoValue is the value of a flag among arguments for go test; "" where it has none.
 func GoValue(args []string, flag string) string {
 	f := splitArgs(args)
