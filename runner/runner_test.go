@@ -287,6 +287,9 @@ func TestGoTests(t *testing.T) {
 			t.Errorf("%s: %+v", file, o)
 		}
 	}
+	if o, _ := b.run(t, test(dir+"/b_test.go", "-skip", "TestB")); !o.OK {
+		t.Errorf("a file whose tests are left out on purpose: %+v", o)
+	}
 }
 
 func TestPythonWithoutPytest(t *testing.T) {

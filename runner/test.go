@@ -178,6 +178,7 @@ func goTest(dir, file string, args []string) (how, error) {
 		all = append(all, "-run=^("+strings.Join(names, "|")+")$")
 	}
 	all = append(append(append(all, flags...), "."), rest...)
+	names = slices.DeleteFunc(names, func(name string) bool { return !suite.GoRuns(args, name) })
 	return how{runner: runnerGo, program: worker.Program{Name: "go", Args: all, Dir: dir}, tests: names}, nil
 }
 
