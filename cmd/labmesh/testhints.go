@@ -95,3 +95,21 @@ func holds(root, module string) (found string) {
 	})
 	return found
 }
+
+var (
+	fixedPath      = regexp.MustCompile(`(?:^|[ '"])((?:/var)?/tmp/[^\s'":]+|/dev/shm/[^\s'":]+)`)
+	ownTemp        = regexp.MustCompile(`/tmp/lm\w{4}/|/attempts/|/t/\w+/`) // the directories of one attempt
+	pathContested  = regexp.MustCompile(`(?i)file exists|no such file|not empty|\block`)
+	tableContested = regexp.MustCompile(`(?i)database is locked|accessed by other users|deadlock (detected|found)|duplicate key value|\b(database|relation|table) \S+ already exists`)
+)
+
+// contested is what a machine has once, and the reason of a failure finds taken or gone; "" where it names nothing like that.
+func contested(reason string) string {
+	if m := fixedPath.FindStringSubmatch(reason); m != nil && !ownTemp.MatchString(m[1]) && pathContested.MatchString(reason) {
+		return m[1]
+	}
+	if tableContested.MatchString(reason) {
+		return "a database"
+	}
+	return ""
+}

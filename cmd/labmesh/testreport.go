@@ -38,6 +38,7 @@ func (r *testRun) report(rep *suiterun.Report, ok bool, files []brought, covered
 	broken := suite.Uncollected(rep.Errors)
 	page.details(bad)
 	page.parted()
+	page.crowded(bad)
 	page.undiscovered(p, slices.Concat(bad, broken))
 	page.uncollected(slices.DeleteFunc(slices.Clone(broken), func(f suite.Fault) bool { // it is there already
 		return f.Reason != "" && slices.ContainsFunc(bad, func(other suite.Fault) bool { return other.Reason == f.Reason })
@@ -134,6 +135,16 @@ func (p *page) parted() {
 		others, file = "processes", "package"
 	}
 	p.line(p.a.paint(p.a.out, yellow, "hint: ") + "other " + others + " ran tests that are before " + printable(r.Case.ID) + " in its " + file + ". If it needs them: --together file")
+}
+
+// crowded says what helps where tests seem to have got in one another's way.
+func (p *page) crowded(faults []suite.Fault) {
+	for _, f := range faults {
+		if what := contested(f.Reason); what != "" && p.rep.Workers[f.Cases[0].Last().Worker].Chunks > 1 {
+			p.line(p.a.paint(p.a.out, yellow, "hint: ") + "if tests that run at the same time share " + printable(what) + ": --exclusive runs one at a time on each worker, --shards 1 on all together")
+			return
+		}
+	}
 }
 
 // undiscovered says what helps where tests fail that unittest alone does not run, such as examples for other tests.

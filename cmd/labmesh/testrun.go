@@ -104,6 +104,9 @@ func (r *testRun) noteDifferences(built []string, read []detect.Variable) {
 	if name := p.ConfigAbove(); name != "" {
 		a.note("labmesh: not all tests run as they do here: %s sets pytest up, and is above what is sent: --bundle names a directory that holds both", name)
 	}
+	if p.Framework == suiterun.Unittest && r.f.framework == "" && a.getenv(addedOptions) != "" {
+		a.note("labmesh: %s is set here, and unittest does not read it: --framework pytest does", addedOptions)
+	}
 	if p.Framework == suiterun.Command {
 		r.noteCommand()
 	}
