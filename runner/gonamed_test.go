@@ -83,3 +83,30 @@ func TestTheTestsOfAnOverlayAreCollected(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestOfTwoParallelNamesakesTheFailureCounts(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	for _, second := range []string{"", "t.Parallel()"} {
+		got := runChunk(t, map[string]string{
+			"go.mod":    "module m\n",
+			"a_test.go": "package m\nimport \"testing\"\nvar Over = make(chan int)\nfunc TestA(t *testing.T) { t.Parallel(); <-Over; t.Run(`s`, func(t *testing.T) { t.Error(`why`) }) }",
+			"b_test.go": "package m_test\nimport (\"m\"; \"testing\")\nfunc TestA(t *testing.T) { " + second + "; close(m.Over) }",
+		}, suite.Config{Framework: suite.Go, Cases: ids(".::TestA"), Args: ids("-parallel=2")})
+		got.want(t, ".::TestA", "failed", "")
+		got.want(t, ".::TestA/s", "failed", "why")
+	}
+}
+
+func TestParallelTestsStayTogetherForTheRaceDetector(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	const one = "package a\nimport \"testing\"\nfunc TestA(t *testing.T) { t.Parallel() }\n"
+	tree := map[string]string{"go.mod": "module m\n", "a/a_test.go": one, "b/a_test.go": one + "func TestB(t *testing.T) { t.Parallel() }"}
+	for flag, want := range map[string]bool{"-race": true, "-race=false": false} {
+		got := runChunk(t, tree, suite.Config{Framework: suite.Go, Collect: true, Args: ids(flag)}).collected
+		if len(got) != 3 || got[0].Races || got[1].Races != want || !got[1].Quick {
+			t.Errorf("%s: %+v", flag, got)
+		}
+	}
+}

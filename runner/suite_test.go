@@ -38,7 +38,8 @@ type chunk struct {
 
 type collected struct {
 	ID, File, Name, Parameters, Error, Skipped string
-	Marked, Chained                            bool
+	Tie                                        int
+	Marked, Chained, Races, Quick, Checked     bool
 }
 
 // idOf is the id of a recorded case of pytest.

@@ -216,3 +216,33 @@ func TestAListSaysWhichTestsAreChained(t *testing.T) {
 		}
 	}
 }
+
+func TestAListSaysWhichPackagesLookForLeaks(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	const head = "package p\nimport \"testing\"\nfunc TestMain(m *testing.M) {\n\tm.Run()\n\n"
+	const rest = "}\nfunc TestLeak(t *testing.T) {}\n"
+	tree := map[string]string{"go.mod": "module m\n", "a/a_test.go": head + rest, "b/a_test.go": head + "\tfindLeaks()\n" + rest}
+	if list := runChunk(t, tree, suite.Config{Framework: suite.Go, Collect: true}).collected; len(list) != 2 || list[0].Checked || !list[1].Checked {
+		t.Errorf("%+v", list)
+	}
+}
+
+func TestAListSaysWhatTestsOfPytestShare(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	in := func(group string) string {
+		return "import pytest\n@pytest.mark.xdist_group(name='" + group + "')\ndef test_" + group + "(): pass\n"
+	}
+	got := ""
+	for _, c := range runChunk(t, map[string]string{
+		"conftest.py": "import pytest\n@pytest.fixture(scope='session')\ndef made(): return {}\n",
+		"t/test_a.py": in("db"), "t/test_b.py": in("own"), "t/test_c.py": in("db") + in("gpu"), "t/test_d.py": in("gpu"),
+		"t/test_e.py": "def test_a(made): made[1] = 2\ndef test_b(made): assert made\n",
+	}, suite.Config{Framework: suite.Pytest, Collect: true}).collected {
+		got += fmt.Sprint(c.Tie, c.Chained, ", ")
+	}
+	if want := "1 false, 0 false, 1 false, 1 false, 1 false, 0 true, 0 true, "; got != want {
+		t.Errorf("%s\nwant %s", got, want)
+	}
+}

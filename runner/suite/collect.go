@@ -39,6 +39,10 @@ type collected struct {
 	Skipped string `json:"skipped,omitempty"` // why this file skipped itself: it has this verdict
 	Leaves  bool   `json:"leaves,omitempty"`  // it seems to leave state behind, on which later tests may rely
 	Chained bool   `json:"chained,omitempty"` // tests of its file seem to read what earlier ones have left
+	Races   bool   `json:"races,omitempty"`   // the race detector is to see the parallel tests of its package side by side
+	Quick   bool   `json:"quick,omitempty"`   // nothing in the tests of its package says that they take long
+	Checked bool   `json:"checked,omitempty"` // its package looks for leaks when all its tests have passed
+	Tie     int    `json:"tie,omitempty"`     // the same for files that have tests of one xdist_group
 	Marked  bool   `json:"marked,omitempty"`  // a mark skips it here
 	has
 }
@@ -68,9 +72,17 @@ func (f *found) cases(ids []string) []collected {
 	list := make([]collected, 0, len(ids))
 	for _, id := range ids {
 		file, name, params := parts(id)
-		list = append(list, collected{ID: id, File: file, Name: name, Params: params, Marked: f.marked[id]})
+		list = append(list, collected{ID: id, File: file, Name: name, Params: params, Marked: f.marked[id], Tie: f.ties[file]})
 	}
 	return list
+}
+
+// tie gives some files a number that no others have.
+func (f *found) tie(files []string) {
+	number := len(f.ties) + 1
+	for _, file := range files {
+		f.ties[file] = number
+	}
 }
 
 // errors are the files that could not be collected.
@@ -94,7 +106,7 @@ func (f *found) selfSkipped(c *chunk) (list []collected) {
 // list reads what the interpreter of a share has found in the whole suite, as keepCollected leaves it.
 func (s *session) list() worker.Collected {
 	others := slices.Concat(s.found.selfSkipped(s.c.chunk), s.found.errors(s.c.chunk))
-	f := found{marked: maps.Clone(s.found.marked), modules: s.found.modules, python: s.found.python, imported: s.found.imported} // it is asked while the session goes on
+	f := found{ties: maps.Clone(s.found.ties), marked: maps.Clone(s.found.marked), modules: s.found.modules, python: s.found.python, imported: s.found.imported} // it is asked while the session goes on
 	return func() ([]byte, error) {
 		ids, err := s.c.readListed()
 		if err != nil {

@@ -17,12 +17,20 @@ func sharesFiles(source []byte) bool {
 	return bytes.Contains(source, []byte("func TestMain(")) && removesHere.Match(source)
 }
 
+// checksLeaks is a TestMain that speaks of leaks, as one does that calls goleak.
+var checksLeaks = regexp.MustCompile(`func TestMain\((.*\n+\t)*.*[lL]eak`)
+
 // goState is what the tests of a package seem to leave to one another.
 type goState struct {
 	leaving  map[string]bool // tests that leave something behind
 	declared map[string]bool // variables of the test files
 	left     map[string]bool // variables that the tests so far have set
 	read     []string        // those of them that a later test reads
+	tests    []string        // so far
+	skips    bool            // one of them skips itself for want of an earlier one
+	parallel int             // of them run beside others
+	checked  bool            // a TestMain looks for leaks
+	long     bool            // they may take long
 }
 
 // declare takes a declaration at the top of a test file.
@@ -36,14 +44,23 @@ func (s *goState) declare(d ast.Decl) {
 	}
 }
 
-// chained reports whether a test reads what an earlier one has left in a variable of the test files.
+// chained reports whether a test reads what an earlier one has left in a variable of the test files, or they are steps.
 func (s *goState) chained() bool {
-	return slices.ContainsFunc(s.read, func(name string) bool { return s.declared[name] })
+	return s.skips || areSteps(s.tests) || slices.ContainsFunc(s.read, func(name string) bool { return s.declared[name] })
 }
 
-// test takes the next test. It leaves state where it sets a variable that is not its own, and does not set it back.
-// That is a guess from the text of the function: what is set twice counts as set back, and what the function calls is not seen.
+// test takes the next test.
 func (s *goState) test(fn *ast.FuncDecl, file *token.File, source []byte) {
+	s.skips = s.skips || skipsForEarlier(string(source[file.Offset(fn.Pos()):file.Offset(fn.End())]), s.tests)
+	if s.tests = append(s.tests, fn.Name.Name); isParallel(fn) {
+		s.parallel++
+	}
+	s.variables(fn, file, source)
+}
+
+// variables notes those that a test reads and leaves. It leaves state where it sets a variable that is not its own, and does not set it back.
+// That is a guess from the text of the function: what is set twice counts as set back, and what the function calls is not seen.
+func (s *goState) variables(fn *ast.FuncDecl, file *token.File, source []byte) {
 	named := map[string]bool{}
 	own, set := map[string]bool{"_": true}, map[string][]ast.Expr{}
 	assign := func(how token.Token, targets ...ast.Expr) {

@@ -35,12 +35,29 @@ func TestGoTestsThatLeaveStateAreSeen(t *testing.T) {
 
 func TestGoTestsThatBuildOnOneAnotherAreSeen(t *testing.T) {
 	t.Parallel()
-	for second, want := range map[string]bool{"use(id)": true, "id = create(); use(id)": false, "id := 2; use(id)": false, "use(Debug)": false} {
+	for second, want := range map[string]bool{
+		"use(id)": true, "id = create(); use(id)": false, "id := 2; use(id)": false, "use(Debug)": false, `t.Skip("the previous test failed")`: true,
+	} {
 		dir := t.TempDir()
 		text := "package a\nfunc TestA(t *testing.T) { id = create(); Debug = true }\nfunc TestB(t *testing.T) { " + second + " }\nvar id int\n"
 		must.Do(t, os.WriteFile(filepath.Join(dir, "a_test.go"), []byte(text), 0o600))
 		if _, state, err := readGoTests(dir, []string{"a_test.go"}); err != nil || state.chained() != want {
 			t.Errorf("%s: %+v, %v", second, state, err)
+		}
+	}
+}
+
+func TestGoTestsThatMayTakeLongAreSeen(t *testing.T) {
+	t.Parallel()
+	for body, want := range map[string]bool{
+		"time.Sleep(d)": true, "work.For(2 * time.Second)": true, "if testing.Short() {}": true, "exec.Command(`go`).Run()": true,
+		"for i := 0; i < 1_000_000; i++ {}": true, "for range 1e6 {}": true, "const n = 50000": true,
+		"for range 100 {}; for {}": false, "check(time.Now(), 1000000)": false, "}; func BenchmarkA(b *testing.B) { time.Sleep(d)": false,
+	} {
+		dir := t.TempDir()
+		must.Do(t, os.WriteFile(filepath.Join(dir, "a_test.go"), []byte("package a\nfunc TestA(t *testing.T) { "+body+" }\n"), 0o600))
+		if _, state, err := readGoTests(dir, []string{"a_test.go"}); err != nil || state.long != want {
+			t.Errorf("%s: %+v, %v", body, state, err)
 		}
 	}
 }

@@ -155,7 +155,8 @@ func (c *goChunk) listGo(ctx context.Context, n int, m *goAsked) (list []collect
 			rest = append(rest, p) // Go says best what is wrong
 			continue
 		}
-		asked, before, chained := m.only[p.at], len(list), state.chained()
+		asked, before := m.only[p.at], len(list)
+		chained, races := state.chained(), state.parallel > 1 && c.findsRaces()
 		if len(asked) == 0 || slices.Contains(asked, "") || slices.ContainsFunc(p.Match, func(pattern string) bool { return strings.HasSuffix(pattern, "...") }) {
 			asked = slices.Concat(names, slices.DeleteFunc(slices.Clone(asked), func(name string) bool {
 				top, _, _ := strings.Cut(name, "/")
@@ -165,7 +166,10 @@ func (c *goChunk) listGo(ctx context.Context, n int, m *goAsked) (list []collect
 		for _, name := range asked {
 			name = strings.Map(spaceless, name)
 			top, _, _ := strings.Cut(name, "/")
-			one := collected{ID: p.at + "::" + name, File: clipName(p.at), Name: clipName(name), Leaves: state.leaving[top], Chained: chained}
+			one := collected{
+				ID: p.at + "::" + name, File: clipName(p.at), Name: clipName(name),
+				Leaves: state.leaving[top], Chained: chained, Races: races, Quick: !state.long, Checked: state.checked,
+			}
 			if !slices.Contains(names, top) {
 				one.Error = fmt.Sprintf("there is no such test in %s: %s is mistyped, or its file needs other tags (-- -tags)", p.at, clipName(top))
 			} else if !c.flags.chosen(top) {
@@ -178,6 +182,12 @@ func (c *goChunk) listGo(ctx context.Context, n int, m *goAsked) (list []collect
 		}
 	}
 	return list, rest, o, nil
+}
+
+// findsRaces reports whether the race detector is on.
+func (c *goChunk) findsRaces() bool {
+	all := splitArgs(append(strings.Fields(c.a.Task.Spec.Env["GOFLAGS"]), c.conf.Args...))
+	return all.on("race")
 }
 
 // empty has an error for each directory that was named and has no package, in it or below: for these `go test` fails.
@@ -286,7 +296,7 @@ func GoTests(dir string, names []string) ([]string, error) {
 
 // readGoTests is GoTests, and says which of them seem to leave state behind.
 func readGoTests(dir string, names []string) (all []string, state *goState, err error) {
-	var tests, fuzz, examples []string
+	var fuzz, examples []string
 	state = &goState{leaving: map[string]bool{}, declared: map[string]bool{}, left: map[string]bool{}}
 	files, shared := token.NewFileSet(), false
 	for _, name := range names {
@@ -302,14 +312,14 @@ func readGoTests(dir string, names []string) (all []string, state *goState, err 
 		if err != nil {
 			return nil, nil, err
 		}
-		shared = shared || sharesFiles(source)
+		shared, state.long = shared || sharesFiles(source), state.long || mayTakeLong(f)
+		state.checked = state.checked || checksLeaks.Match(source)
 		for _, d := range f.Decls {
 			fn, ok := d.(*ast.FuncDecl)
 			switch {
 			case !ok || fn.Recv != nil:
 				state.declare(d)
 			case goNamed(fn.Name.Name, "Test") && !takesMain(fn):
-				tests = append(tests, fn.Name.Name)
 				state.test(fn, files.File(f.Pos()), source)
 			case goNamed(fn.Name.Name, "Fuzz"):
 				fuzz = append(fuzz, fn.Name.Name)
@@ -323,10 +333,10 @@ func readGoTests(dir string, names []string) (all []string, state *goState, err 
 			}
 		}
 	}
-	for _, name := range tests {
+	for _, name := range state.tests {
 		state.leaving[name] = state.leaving[name] || shared
 	}
-	return slices.Concat(tests, fuzz, examples), state, nil
+	return slices.Concat(state.tests, fuzz, examples), state, nil
 }
 
 // spaceless is a character as the names of subtests have it.

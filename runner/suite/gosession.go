@@ -93,6 +93,8 @@ func (s *goSession) event(e goEvent) {
 		s.timeout(e.Test)
 	case e.Test == "":
 		s.ofPackage(e)
+	case e.Action == "run" && e.Test == top && s.tests[top] != nil && s.tests[top].paused:
+		s.tests[top].paused, s.tests[top].namesake = false, true
 	case e.Action == "run" && e.Test == top:
 		if len(s.order) == 0 {
 			s.c.startTook(s.dirOf, e.Time.Sub(s.began))
@@ -143,7 +145,7 @@ func (s *goSession) ofTest(t *goTest, top string, e goEvent) {
 		}
 	case "cont":
 		if e.Test == top {
-			t.paused, t.spent, t.since = false, 0, time.Time{}
+			t.paused, t.resumed, t.spent, t.since = false, true, 0, time.Time{}
 		} else if t.forked.IsZero() {
 			t.forked = e.Time
 		}
@@ -185,6 +187,9 @@ func (s *goSession) end(t *goTest, top string, e goEvent) {
 	}
 	v.seconds = t.took(e)
 	s.finish(t, top, v)
+	if t.namesake && !t.panics { // the other one waits, or runs
+		t.namesake, t.paused, t.subs, s.tests[top] = false, !t.resumed, nil, t
+	}
 }
 
 // finish gives the verdict on a test at the top, after those on its subtests.

@@ -24,6 +24,9 @@ type goTest struct {
 	open   map[string]bool // subtests that run now
 	forks  map[string]bool // the test and subtests that have parallel subtests within them
 	forked time.Time       // when its first parallel subtest went on
+
+	namesake bool // it stands for two, of the packages a and a_test: the second began while the first was paused
+	resumed  bool // the parallel tests have begun
 }
 
 // follow takes an event of a subtest.

@@ -3,6 +3,7 @@ package suite
 import (
 	"io"
 	"os"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,7 +12,7 @@ import (
 )
 
 // Tests are chained where one reads what an earlier one has left in a variable. Apart they fail, or skip themselves and hide a failure.
-// It is a guess from the text: what a test does by way of a function that it calls is not seen.
+// It is a guess from the text: what a test does by way of another module is not seen.
 
 const (
 	pySourceMax = 2 << 20 // bytes of a file that are looked at
@@ -32,14 +33,16 @@ type pyFunction struct {
 	name      string
 	signature string // its first line
 	lines     []string
+	sets      map[string]bool // see [pyFile.setsOnce]
 }
 
 // pyFile is what a Python file defines.
 type pyFile struct {
 	functions []*pyFunction
-	lasts     map[string]bool // variables that outlive a test: NAME, and .NAME of a class
-	shared    map[string]bool // those of them that are fixtures
-	suites    map[string]bool // what classes of tests are called
+	helpers   map[string]*pyFunction // those that are no tests; nil where several have the name
+	lasts     map[string]bool        // variables that outlive a test: NAME, and .NAME of a class
+	shared    map[string]bool        // those of them that are fixtures
+	suites    map[string]bool        // what classes of tests are called
 }
 
 // chainedFiles notes on the cases of a list, whose files are below root, where they are chained.
@@ -49,14 +52,34 @@ func chainedFiles(root string, list []collected) []collected {
 		return list
 	}
 	defer dir.Close()
-	chained := map[string]bool{}
+	chained, shared := map[string]bool{}, map[string][]string{}
 	for i, one := range list {
 		if _, known := chained[one.File]; !known && strings.HasSuffix(one.File, ".py") {
-			chained[one.File] = pyChained(pySource(dir, one.File))
+			chained[one.File] = pyChained(pySource(dir, one.File), fixturesIn(dir, path.Dir(one.File), shared)...)
 		}
 		list[i].Chained = chained[one.File]
 	}
 	return list
+}
+
+// fixturesIn are the fixtures that tests share by the conftest.py of a directory, and those above it. Known has those of other directories.
+func fixturesIn(root *os.Root, dir string, known map[string][]string) []string {
+	names, is := known[dir]
+	if is {
+		return names
+	}
+	if names = sharedFixtures(pySource(root, path.Join(dir, "conftest.py"))); path.Dir(dir) != dir {
+		names = append(names, fixturesIn(root, path.Dir(dir), known)...)
+	}
+	known[dir] = names
+	return names
+}
+
+func sharedFixtures(text string) (names []string) {
+	for _, m := range pyShared.FindAllStringSubmatch(text, -1) {
+		names = append(names, m[1])
+	}
+	return names
 }
 
 // pySource is as much of a file as can be read.
@@ -73,33 +96,53 @@ func pySource(dir *os.Root, name string) string {
 	return string(text)
 }
 
-// pyChained reports whether some tests in the text of a file are chained, or marks put them in an order.
-func pyChained(text string) bool {
+// pyChained reports whether some tests in the text of a file are chained, or marks put them in an order. They may share fixtures of other files.
+func pyChained(text string, fixtures ...string) bool {
 	if pyOrders.MatchString(text) {
 		return true
 	}
-	file := readPython(text)
-	var left []string
+	file := readPython(text, fixtures)
+	var tests []*pyFunction
+	var names []string
 	for _, f := range file.functions {
 		if !strings.HasPrefix(f.name, "test") {
 			continue
 		}
-		if slices.ContainsFunc(left, f.reads) {
+		if skipsForEarlier(strings.Join(f.lines, "\n"), names) {
 			return true
 		}
-		for name, stays := range file.sets(f) {
-			if stays && len(left) < pyLeftMax && !slices.Contains(left, name) && !file.resets(name) {
-				left = append(left, name)
+		tests, names = append(tests, f), append(names, f.name)
+	}
+	return areSteps(names) || slices.ContainsFunc(file.functions, (*pyFunction).setsAndSkips) || file.passesVariables(tests) || file.passesByName(tests)
+}
+
+// passesVariables reports whether a test needs a variable that an earlier one has set.
+func (p *pyFile) passesVariables(tests []*pyFunction) bool {
+	var left []string
+	seen := map[string]bool{}
+	for _, test := range tests {
+		helpers := p.helpersOf(test)
+		if slices.ContainsFunc(left, func(name string) bool { return p.needs(test, helpers, name) }) {
+			return true
+		}
+		for _, f := range append(helpers, test) {
+			for name, stays := range p.setsOnce(f) {
+				if !stays || seen[name] || len(seen) == pyLeftMax {
+					continue
+				}
+				if seen[name] = true; !p.resets(name) {
+					left = append(left, name)
+				}
 			}
 		}
 	}
 	return false
 }
 
-func readPython(text string) *pyFile {
-	file := &pyFile{shared: map[string]bool{}, lasts: map[string]bool{"pytest": true}, suites: map[string]bool{"self.__class__": true, "type(self)": true}}
-	for _, m := range pyShared.FindAllStringSubmatch(text, -1) {
-		file.lasts[m[1]], file.shared[m[1]] = true, true
+func readPython(text string, fixtures []string) *pyFile {
+	file := &pyFile{helpers: map[string]*pyFunction{}, shared: map[string]bool{}, lasts: map[string]bool{"pytest": true}, suites: map[string]bool{"self.__class__": true, "type(self)": true}}
+	for _, name := range slices.Concat(fixtures, sharedFixtures(text)) {
+		file.lasts[name], file.shared[name] = true, true
 	}
 	var open *pyFunction
 	depth, class, quotes := 0, "", 0
@@ -111,6 +154,10 @@ func readPython(text string) *pyFile {
 		indent := strings.IndexByte(whole, line[0])
 		if open != nil && indent > depth {
 			open.lines = append(open.lines, line)
+			if own, is := strings.CutPrefix(strings.TrimPrefix(line, "request."), "cls."); is {
+				name, _ := firstWord(own)
+				file.lasts["."+name] = true
+			}
 			continue
 		}
 		open = nil
@@ -118,7 +165,12 @@ func readPython(text string) *pyFile {
 		case word == "def":
 			name, _ := firstWord(rest)
 			signature, body, _ := strings.Cut(rest, "): ")
-			open, depth = &pyFunction{name, signature, []string{body}}, indent
+			open, depth = &pyFunction{name: name, signature: signature, lines: []string{body}}, indent
+			if _, again := file.helpers[name]; again {
+				file.helpers[name] = nil
+			} else if !strings.HasPrefix(name, "test") {
+				file.helpers[name] = open
+			}
 			file.functions = append(file.functions, open)
 			file.suites[class] = file.suites[class] || indent > 0 && strings.HasPrefix(name, "test")
 		case word == "class":

@@ -15,8 +15,19 @@ def shared(): return {}
 @pytest.fixture
 def fresh():
     calls.clear()
+OUT = Path("out")
+def remember(v):
+    STATE["kept"] = v
+def recall(): return STATE.get("kept")
+def cached():
+    if not STATE:
+        STATE["made"] = make()
+    return STATE["made"]
 class TestSteps:
     ids = []
+    @classmethod
+    def setUpClass(cls):
+        cls.made = []
     def setUp(self):
         TestSteps.count = 0
     async def test_first(
@@ -42,7 +53,26 @@ func TestPythonTestsThatBuildOnOneAnotherAreSeen(t *testing.T) {
 		{"pytest.user = create()", "delete(pytest.user)", true},
 		{"x = '''\ntext\n'''; STATE[1] = x", "assert STATE", true},
 		{"pass\n    @pytest.mark.dependency(depends=['test_first'])", "pass", true},
+		{"self.made.append(create())", "assert self.made", true},
+		{"os.environ['ID'] = create()", "delete(os.getenv('ID'))", true},
+		{"request.config.cache.set('a/id', create())", "delete(request.config.cache.get('a/id', None))", true},
+		{"remember(create())", "delete(recall())", true},
+		{"STATE['kept'] = 1", "assert recall()", true},
+		{"with open('id', 'w') as f: f.write(create())", "if not os.path.exists('id'): pytest.skip()", true},
+		{"OUT.write_text(create())", "delete(OUT.read_text())", true},
+		{"create()", "if not users(): pytest.skip('no user was created')", true},
+		{"create()", "if not users(): self.skipTest(; \"needs test_first\")", true},
+		{"pass\n    def row(cls, case):; cls.flags = case; pytest.skip('options')", "self.row(case)", true},
 
+		{"os.environ['ID'] = '1'; del os.environ['ID']", "assert not os.getenv('ID')", false},
+		{"use(cached())", "use(cached())", false},
+		{"remember(1)", "remember(2); assert recall()", false},
+		{"other.remember(1)", "assert recall()", false},
+		{"OUT.write_text('1')", "OUT.write_text('2'); OUT.read_text()", false},
+		{"OUT.write_text('1'); OUT.unlink()", "assert not OUT.exists()", false},
+		{"path = fresh / 'a'; open(path, 'w')", "open(path)", false},
+		{"pass", "pytest.skip('the same as test_third, which needs it')", false},
+		{"pass", "pytest.skip('tables not created in this fixture')", false},
 		{"global user; user = create()", "global user; user = create(); delete(user)", false},
 		{"global user; user = create()", "delete(users, my.user, superuser)", false},
 		{"assert STATE", "STATE[1] = 2", false},
@@ -62,6 +92,20 @@ func TestPythonTestsThatBuildOnOneAnotherAreSeen(t *testing.T) {
 			if pyChained(strings.ReplaceAll(steps(c.first, c.second), "\n", end)) != c.want {
 				t.Errorf("%+v, lines end in %q", c, end)
 			}
+		}
+	}
+}
+
+func TestNumberedTestsAreSteps(t *testing.T) {
+	t.Parallel()
+	for names, want := range map[string]bool{
+		"test_01_create test_02_read test_03_delete": true, "test_step1_up test_step2_use test_step10_down": true, "Test1Up Test2Use Test3Down": true,
+		"test_a_up test_b_use test_c_down": true, "test_a_cat_sits test_a_dog_barks test_a_cow_eats": false,
+		"test_1 test_2 test_3": false, "test_1_wait test_2_wait test_3_wait": false, "test_1_case1 test_2_case2 test_3_case3": false,
+		"test_1d_sum test_2d_mean test_3d_max": false, "test_200_ok test_404_gone test_500_down": false, "test_3_up test_2_use test_1_down": false,
+	} {
+		if pyChained("def "+strings.ReplaceAll(names, " ", "(): pass\ndef ")+"(): pass") != (want && names[0] == 't') || areSteps(strings.Fields(names)) != want {
+			t.Errorf("%s: want %v", names, want)
 		}
 	}
 }

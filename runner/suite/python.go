@@ -131,6 +131,16 @@ func (c *pyChunk) planOf(n int, cases []string) plan {
 	return plan{Paths: files(cases), Suite: suite, Args: c.conf.Args, Cases: cases, Places: c.placesOf(cases), Timeout: c.conf.CaseTimeout, FailFast: c.conf.FailFast, Quarantine: c.conf.Quarantine}
 }
 
+// takeShare makes cases of the tests that an interpreter has found in the chunk's share, and notes them among that one's own.
+func (c *pyChunk) takeShare(ids []string, own map[string]bool) {
+	for _, id := range ids {
+		if c.conf.Share != nil && !own[id] && !c.released[id] {
+			own[id] = true
+			c.conf.Cases = append(c.conf.Cases, id)
+		}
+	}
+}
+
 // placesOf are those of cases, as whoever collected them has found them.
 func (c *pyChunk) placesOf(cases []string) places {
 	if c.conf.Share == nil {

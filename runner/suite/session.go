@@ -21,7 +21,7 @@ import (
 type event struct {
 	Kind    string              `json:"e"`
 	ID      string              `json:"id"`
-	More    []string            `json:"more"` // items that were collected after that one
+	More    []string            `json:"more"` // items that were collected after that one, or files that are tied
 	Of      string              `json:"of"`   // of a run that nobody has collected: the test that it repeats, else its own id
 	Text    string              `json:"text"`
 	Verdict labmesh.TestVerdict `json:"verdict"`
@@ -36,6 +36,7 @@ type event struct {
 // Kinds of event.
 const (
 	kindItem        = "item"        // collected
+	kindTied        = "tied"        // files have tests of one xdist_group
 	kindMarked      = "marked"      // a mark skips a test here
 	kindPython      = "python"      // its minor version
 	kindModules     = "modules"     // that are installed, and later what pytest knows
@@ -115,6 +116,7 @@ type found struct {
 	skipped   map[string]string // by file: why it skipped itself
 	missing   []string          // cases that were asked for and are not there
 	marked    map[string]bool   // tests that a mark skips
+	ties      map[string]int    // by file: the same number for those that are tied
 	modules   []string
 	python    string // its version, among the names of what the machine has
 	lacks     string // what each failure ends in, where that is too old, or pytest lacks an option
@@ -124,7 +126,7 @@ type found struct {
 }
 
 func newSession(c *pyChunk, cases []string) *session {
-	s := &session{c: c, cases: make(map[string]bool, len(cases)), found: found{marked: map[string]bool{}, broken: map[string]string{}, skipped: map[string]string{}}, seen: c.printed(), bad: c.badCases()}
+	s := &session{c: c, cases: make(map[string]bool, len(cases)), found: found{ties: map[string]int{}, marked: map[string]bool{}, broken: map[string]string{}, skipped: map[string]string{}}, seen: c.printed(), bad: c.badCases()}
 	for _, id := range cases {
 		if s.cases[id] = true; c.ended[id] {
 			s.ended++ // it runs again for a port: how the interpreter ends still counts
@@ -148,7 +150,11 @@ func (s *session) line(line []byte) {
 	}
 	switch e.Kind {
 	case kindItem:
-		s.collected(append([]string{e.ID}, e.More...))
+		ids := append([]string{e.ID}, e.More...)
+		s.found.items = append(s.found.items, ids...)
+		s.c.takeShare(ids, s.cases)
+	case kindTied:
+		s.found.tie(e.More)
 	case kindListed:
 		s.found.listed = true
 		if s.c.a.Collects != nil {
@@ -206,17 +212,6 @@ func (s *session) line(line []byte) {
 	case kindDone:
 		s.done, s.code, s.failedBy, s.found.importing = true, e.Code, e.Text, ""
 		s.c.setUp(e.Setups)
-	}
-}
-
-// collected takes tests that the interpreter has found. Those of a share are its cases.
-func (s *session) collected(ids []string) {
-	s.found.items = append(s.found.items, ids...)
-	for _, id := range ids {
-		if s.c.conf.Share != nil && !s.cases[id] && !s.c.released[id] {
-			s.cases[id] = true
-			s.c.conf.Cases = append(s.c.conf.Cases, id)
-		}
 	}
 }
 

@@ -4,8 +4,28 @@ pytest-dependency skips a test unless what it depends on has passed in the same 
 and without a verdict of its own: it has that where it is run for its own sake. The same goes for the examples of a
 document, each of which goes on from those before it.
 """
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from pytest import Item
 
 EXAMPLES = ("SybilItem", "IPyNbCell")  # as Sybil and nbval call their tests
+
+
+def tied(items: "list[Item]", id_of: "Callable[[Item], str]") -> "list[set[str]]":
+    """Sets of files that have tests of one xdist_group, also by way of others."""
+    groups: dict[str, set[str]] = {}
+    for item in items:
+        for mark in item.iter_markers("xdist_group") if "xdist_group" in item.keywords else ():
+            name = mark.args[0] if mark.args else mark.kwargs.get("name", "default")
+            groups.setdefault(str(name), set()).add(id_of(item).partition("::")[0])
+    sets: list[set[str]] = []
+    for files in groups.values():
+        if len(files) > 1:
+            sets = [other for other in sets if not other & files] + [files.union(*(other for other in sets if other & files))]
+    return sets
 
 
 class Needs:

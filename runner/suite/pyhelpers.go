@@ -1,0 +1,88 @@
+package suite
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// What Python tests leave to one another by way of the functions of their file, or by name: in files, the environment and the cache of pytest.
+
+var (
+	pyWrites = regexp.MustCompile(`(?:^|[^\w.])open\((\w+|["'][^"']+["']), (?:mode=)?["'][wx]|^(?:Path\()?(\w+|["'][^"']+["'])\)?\.write_(?:text|bytes)\(|` +
+		`^os\.environ\[(["']\w+["'])\] ?=[^=]|config\.cache\.set\((["'][^"']+["'])`)
+	pyRemoves = regexp.MustCompile(`\b(remove|unlink|rmtree|chdir|isolated_filesystem|del|pop|finally)\b`)
+	pyLoads   = regexp.MustCompile(`\b(open|exists|is_?file|read_\w+|load\w*|getenv|(environ|cache)\.get)\(|environ\[`)
+)
+
+// helpersOf are the functions of the file that a test calls, as far as their names tell which.
+func (p *pyFile) helpersOf(test *pyFunction) (helpers []*pyFunction) {
+	for _, line := range test.lines {
+		for call := range strings.SplitSeq(line[:max(strings.LastIndexByte(line, '('), 0)], "(") {
+			before := strings.TrimRightFunc(call, func(r rune) bool { return !isNoWord(r) })
+			f := p.helpers[call[len(before):]]
+			if f != nil && len(helpers) < pyLeftMax && !slices.Contains(helpers, f) && (!strings.HasSuffix(before, ".") || strings.HasSuffix(before, "self.")) {
+				helpers = append(helpers, f)
+			}
+		}
+	}
+	return helpers
+}
+
+// needs reports whether a test or its helpers read a variable that none of the helpers sets: else it is a cache, or set for this test.
+func (p *pyFile) needs(test *pyFunction, helpers []*pyFunction, name string) bool {
+	sets := func(f *pyFunction) bool { _, is := p.setsOnce(f)[name]; return is }
+	reads := func(f *pyFunction) bool { return f.reads(name) }
+	return !slices.ContainsFunc(helpers, sets) && (reads(test) || !sets(test) && slices.ContainsFunc(helpers, reads))
+}
+
+// setsOnce is sets, looked for once in each function.
+func (p *pyFile) setsOnce(f *pyFunction) map[string]bool {
+	if f.sets == nil {
+		f.sets = p.sets(f)
+	}
+	return f.sets
+}
+
+// setsAndSkips reports whether a function changes its class and then skips: a row of its table is there for the rows after it.
+func (f *pyFunction) setsAndSkips() bool {
+	for i, line := range f.lines[1:] {
+		if strings.HasPrefix(line, "pytest.skip(") && strings.HasPrefix(f.lines[i], "cls.") && pySets.MatchString(f.lines[i]) {
+			return true
+		}
+	}
+	return false
+}
+
+// passesByName reports whether a test reads a file or a key that an earlier one has written and left, and whose name is fixed.
+func (p *pyFile) passesByName(tests []*pyFunction) bool {
+	var left []string
+	for _, f := range tests {
+		written := p.writes(f)
+		for _, path := range left {
+			first := slices.IndexFunc(f.lines, func(line string) bool { return pyNames(line, path) })
+			if first >= 0 && pyLoads.MatchString(f.lines[first]) && !slices.Contains(written, path) {
+				return true
+			}
+		}
+		if len(written) > 0 && len(left) < pyLeftMax && !slices.ContainsFunc(f.lines, pyRemoves.MatchString) {
+			left = append(left, written...)
+		}
+	}
+	return false
+}
+
+// writes are the files and keys that a function writes, as its source names them.
+func (p *pyFile) writes(f *pyFunction) (paths []string) {
+	for _, line := range f.lines {
+		if !slices.ContainsFunc([]string{"open(", ".write_", "environ[", "cache.set("}, func(sign string) bool { return strings.Contains(line, sign) }) {
+			continue // the pattern takes long
+		}
+		if m := pyWrites.FindStringSubmatch(line); m != nil {
+			if path := strings.Join(m[1:], ""); strings.ContainsAny(path, `"'`) || p.lasts[path] && !f.assigns(path) {
+				paths = append(paths, path)
+			}
+		}
+	}
+	return paths
+}
