@@ -3,6 +3,7 @@ package suite
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/labmesh/labmesh/estimate"
@@ -15,7 +16,8 @@ const gaugeCases = 3
 type backlog struct {
 	together Unit
 	groups   []group
-	named    map[string]int // their places
+	named    map[string]int     // their places
+	chains   map[string][]*item // the cases of files that are one
 	retries  []*item
 	astray   []*item // cases that an interpreter did not find by their names
 	stale    bool    // estimates are to be made again
@@ -67,6 +69,9 @@ func (u Unit) of(c Case) string {
 // join puts a case into its group.
 func (b *backlog) join(it *item) {
 	name := b.together.of(it.Case)
+	if b.together == File && it.Case.Tie != 0 {
+		name = "/" + strconv.Itoa(it.Case.Tie) // no file is called so
+	}
 	at, ok := b.named[name]
 	if !ok {
 		at = len(b.groups)
@@ -74,6 +79,9 @@ func (b *backlog) join(it *item) {
 		b.groups = append(b.groups, group{})
 	}
 	it.group, b.groups[at].all = at, append(b.groups[at].all, it)
+	if it.Case.Chained || it.Case.Races || it.Case.Checked {
+		b.chains[it.Case.File] = append(b.chains[it.Case.File], it)
+	}
 }
 
 // wait has cases wait to be run for the first time.
@@ -140,7 +148,8 @@ func (b *backlog) more() bool { return len(b.retries) > 0 || len(b.astray) > 0 |
 
 // waitsFor reports whether a worker could have a case to run, or to try again.
 func (b *backlog) waitsFor(w *worker) bool {
-	return slices.ContainsFunc(b.retries, w.can) || slices.ContainsFunc(b.groups, func(g group) bool { return slices.ContainsFunc(g.waiting, w.can) })
+	return slices.ContainsFunc(b.retries, func(it *item) bool { return w.can(it) && b.mayRetry(it) }) ||
+		slices.ContainsFunc(b.groups, func(g group) bool { return slices.ContainsFunc(g.waiting, w.can) })
 }
 
 func (b *backlog) waiting() (n int) {

@@ -28,6 +28,14 @@ type Case struct {
 	Leaves bool
 	// Chained says that cases of its file seem to read what earlier ones have left. Such a file is not parted.
 	Chained bool `json:"-"`
+	// Races says that the race detector is to see the cases of its file side by side. Such a file is not parted either.
+	Races bool `json:"-"`
+	// Quick says that nothing in the text of its file suggests a long run. Such a file is parted only by its own times.
+	Quick bool `json:"-"`
+	// Checked says that its file has a check at its end, which is made only where all cases have passed.
+	Checked bool `json:"-"`
+	// Tie is the same, and not 0, for files that are one where files are kept together.
+	Tie int `json:"-"`
 	// Home is the worker that collected it, "" when nobody knows.
 	Home labmesh.WorkerID
 }
@@ -212,6 +220,17 @@ func (c *Counts) add(r *Result, sign int) {
 
 // Unit is a part of a suite whose tests may belong together.
 type Unit string
+
+// Chain names the cases that one is to keep its place among; "" where it has none. The zero Unit goes by what was guessed.
+func (u Unit) Chain(c *Case) string {
+	switch {
+	case u != "":
+		return u.of(*c)
+	case c.Chained:
+		return c.File
+	}
+	return ""
+}
 
 // The units.
 const (

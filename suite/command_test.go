@@ -30,7 +30,8 @@ func played(t *testing.T, cases []suite.Case, opts suite.Options, framework stri
 	if !q.Done() {
 		t.Errorf("%q: it goes on", chunks)
 	}
-	return q.Counts(), q.Stopped() != ""
+	_, counts := q.Final()
+	return counts, q.Stopped() != ""
 }
 
 func TestTheFilesOfACommand(t *testing.T) {
@@ -131,6 +132,17 @@ func TestADependencyThatFailsOnlyASecondTimeSkipsNothing(t *testing.T) {
 		q.Recorded(hand(t, q, start).ID, suite.Source{Task: "t1", Attempt: 1, Worker: "w1"}, 0, []labmesh.TestCase{record("a", own), b}, start)
 		if results, _ := q.Final(); results[1].Verdict != want {
 			t.Errorf("a has %s: %+v", own, results[1])
+		}
+	}
+}
+
+func TestAGoSubtestMayHaveAnotherNameInItsRetry(t *testing.T) {
+	t.Parallel()
+	for retry, bad := range map[string]int{
+		"A/port_5120:passed A:passed": 0, "A/port_5120:skipped A:passed": 1, "A/other_1:passed A:passed": 1, "A/port_1:passed A:passed": 1, "A/port_5120:passed A:failed": 2,
+	} {
+		if got, _ := played(t, casesOf("A"), suite.Options{Retries: 1}, "go", "A/port_1:passed A/port_4096:failed A:failed", retry); got.Bad != bad {
+			t.Errorf("%s: %+v", retry, got)
 		}
 	}
 }

@@ -36,24 +36,27 @@ func (p *plan) fill(s slot) (items []*item, try int) {
 }
 
 // retries are the first case to try again that may run on w, and those that go with it. The last try is made
-// on another worker than the one before it, if another can. Each runs alone, unless an interpreter for each would take too long.
+// on another worker than the one before it, if another can. Each runs alone or with its chain, unless an interpreter for each would take too long.
 func (p *plan) retries(w *worker) []*item {
 	q := p.q
 	fits := func(it *item) bool {
 		other := func(s slot) bool { return s.w != w && !s.taken && s.w.can(it) }
-		return w.can(it) && (it.try() <= q.opts.Retries || it.Last().Worker != w.id || !slices.ContainsFunc(p.slots, other))
+		return w.can(it) && q.backlog.mayRetry(it) && (it.try() <= q.opts.Retries || it.Last().Worker != w.id || !slices.ContainsFunc(p.slots, other))
 	}
 	at := slices.IndexFunc(q.backlog.retries, fits)
 	if at < 0 {
 		return nil
 	}
 	first, each := q.backlog.retries[at], (len(q.backlog.retries)+p.pieces-1)/p.pieces
+	if chain := q.backlog.retriedWith(first, w); len(chain) > 0 {
+		return slices.DeleteFunc(chain, func(it *item) bool { return it.at != retrying })
+	}
 	if !q.opts.Divisible || float64(each)*w.start.Seconds <= retriesAloneMax {
 		return first.again()
 	}
 	f := &filler{goal: chunkSecondsMax * w.Speed(), room: chunkBytesMax}
 	for _, it := range q.backlog.retries[at:] {
-		if it.try() == first.try() && fits(it) && (!f.take(it) || len(f.items) == each) {
+		if it.try() == first.try() && (it.group == first.group || q.backlog.chain(it) == nil) && fits(it) && (!f.take(it) || len(f.items) == each) {
 			break
 		}
 	}

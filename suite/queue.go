@@ -49,7 +49,7 @@ func New(cases []Case, opts Options) *Queue {
 	}
 	q.verdicts = verdicts{opts: &q.opts, byWork: make(map[estimate.Work]*item, len(cases)), called: map[report]string{}, down: map[string]bool{}, subtests: subtests{}}
 	q.lists, q.skips = lists{q: q, tested: map[string]bool{}}, skips{q: q}
-	q.backlog = backlog{together: opts.Together, named: map[string]int{}}
+	q.backlog = backlog{together: opts.Together, named: map[string]int{}, chains: map[string][]*item{}}
 	for _, c := range cases {
 		if q.verdicts.byWork[c.work()] != nil {
 			continue // a case is run once however often it was named
@@ -156,7 +156,9 @@ func (q *Queue) Next(now time.Time) (orders []Order) {
 		if p.full {
 			return orders
 		}
-		q.hand(c, now)
+		if q.hand(c, now); c.Try > 1 && !c.Placed {
+			q.backlog.widen(c)
+		}
 		orders = append(orders, Order{Start: &c.Chunk})
 	}
 }
@@ -236,6 +238,10 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 	if it.Case.Skipped != "" || c.Try > 1 && c.items[0].Case.Whole && q.verdicts.ranAlong(it, Run{tc, src}) {
 		return // it has its verdict
 	}
+	inChain := it.at == along && it.chunk == c.ID
+	if inChain && q.verdicts.ranInChain(c, it, Run{tc, src}) {
+		return
+	}
 	if q.opts.MaxFail > 0 && q.verdicts.lost >= q.opts.MaxFail && tc.Verdict.Bad() {
 		return // it failed elsewhere before there was word that the suite has stopped
 	}
@@ -268,7 +274,7 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 	if mine && q.skips.passOn(it, Run{tc, src}) {
 		return
 	}
-	if q.verdicts.ran(it, Run{tc, src}, mine) {
+	if q.verdicts.ran(it, Run{tc, src}, mine || inChain) {
 		q.backlog.retry(it)
 	}
 	if mine && tc.Verdict != labmesh.TestPassed {
@@ -379,6 +385,11 @@ func (q *Queue) Ended(id ChunkID, src Source, end End, now time.Time) {
 			q.backlog.wait(it)
 		}
 	}
+	if lost := end.Started && !end.OK && end.Cause != labmesh.CauseExit; c.Try > 1 {
+		q.backlog.narrow(c, lost)
+	} else {
+		q.backlog.rewind(c, &q.verdicts, lost)
+	}
 }
 
 // Stop says that no more is to be handed out; what is out should be cancelled.
@@ -421,6 +432,7 @@ func (q *Queue) Final() (results []Result, counts Counts) {
 	}
 	results = q.verdicts.withEarlier(results)
 	placeShared(results)
+	retriedAsOthers(results)
 	for i := range results {
 		counts.add(&results[i], 1)
 	}

@@ -122,11 +122,12 @@ func TestEveryCaseHasExactlyOneVerdict(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		retries := rapid.IntRange(0, 2).Draw(t, "retries")
 		long := strings.Repeat("x", rapid.SampledFrom([]int{0, 0, 0, 30_000}).Draw(t, "long names")) // a task has room for five
+		together, chained := rapid.SampledFrom([]suite.Unit{"", "", suite.File}).Draw(t, "together"), rapid.Bool().Draw(t, "chained")
 		var list []suite.Case
 		truths := map[string]truth{}
 		for i := range rapid.IntRange(1, 120).Draw(t, "cases") {
 			c := suite.Case{File: fmt.Sprint("f", rapid.IntRange(0, 6).Draw(t, "file")), Name: fmt.Sprint("t", i)}
-			c.ID = c.File + "::" + c.Name + long
+			c.ID, c.Chained = c.File+"::"+c.Name+long, chained && c.File == "f0"
 			tr := truth{seconds: rapid.Float64Range(0, 3).Draw(t, "seconds")}
 			switch rapid.IntRange(0, 12).Draw(t, "fate") {
 			case 0:
@@ -144,7 +145,7 @@ func TestEveryCaseHasExactlyOneVerdict(t *testing.T) {
 		m := &model{
 			q: suite.New(list, suite.Options{
 				Retries: retries, Parallel: rapid.IntRange(0, 3).Draw(t, "parallel"), Divisible: rapid.Bool().Draw(t, "divisible"),
-				Together: rapid.SampledFrom([]suite.Unit{"", "", suite.File}).Draw(t, "together"),
+				Together: together,
 			}), cases: truths,
 			latency: rapid.Float64Range(0, 0.5).Draw(t, "latency"), maxSecs: 5000,
 			files: rapid.SampledFrom([]int{0, 1, 100}).Draw(t, "files"), part: rapid.Bool().Draw(t, "part"), ahead: rapid.Float64Range(0, 1).Draw(t, "ahead"),
@@ -199,7 +200,8 @@ func TestEveryCaseHasExactlyOneVerdict(t *testing.T) {
 			if r.Case.ID != list[i].ID || r.Verdict != want || r.Flaky != flaky {
 				t.Fatalf("%s: verdict %q flaky %v, want %q %v (%+v)", r.Case.ID, r.Verdict, r.Flaky, want, flaky, tr)
 			}
-			if got := m.runs[r.Case.ID]; !tr.kills && got != len(r.Runs) {
+			again := together != "" || r.Case.Chained // for the sake of those after it
+			if got := m.runs[r.Case.ID]; !tr.kills && (got < len(r.Runs) || got > len(r.Runs) && !again) {
 				t.Fatalf("%s ran to its end %d times and has %d runs on record", r.Case.ID, got, len(r.Runs))
 			}
 		}

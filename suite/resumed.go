@@ -41,6 +41,7 @@ func (q *Queue) Resumed(src Source, cases []labmesh.TestCase, now time.Time) {
 	q.hand(c, now)
 	q.Recorded(c.ID, src, 0, cases, now)
 	q.Ended(c.ID, src, End{OK: true, Started: true}, now)
+	q.backlog.rewind(c, &q.verdicts, true)
 	*w = before // it shows nothing of how fast the worker is
 }
 

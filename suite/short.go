@@ -14,15 +14,21 @@ import (
 // partWorth is how many seconds at speed 1 the cases of a file take besides its longest one, at least, if it is to be parted.
 const partWorth = 1.0
 
-// file is cases of one file that come one after the other in the suite.
+// file is cases of one file that come one after the other in the suite; of a chained one, all.
 type file struct{ items []*item }
 
 // joinFiles tells each case which others are of its file.
 func joinFiles(items []*item) {
-	for i := 1; i < len(items); i++ {
-		if it, before := items[i], items[i-1]; it.Case.File == before.Case.File {
-			it.file = before.file
-			it.file.items = append(it.file.items, it)
+	chained := map[string]*file{}
+	for i, it := range items {
+		of := chained[it.Case.File]
+		if i > 0 && it.Case.File == items[i-1].Case.File {
+			of = items[i-1].file
+		}
+		if of != nil {
+			it.file, of.items = of, append(of.items, it)
+		} else if it.Case.Chained {
+			chained[it.Case.File] = it.file
 		}
 	}
 }

@@ -94,21 +94,19 @@ func TestNoInterpreterIsStartedForCrumbs(t *testing.T) {
 	}
 }
 
-// TestAPackageThatLeavesStateIsNotSplitBlindly: its tests may be over in no time, and fail apart.
-func TestAPackageThatLeavesStateIsNotSplitBlindly(t *testing.T) {
+// TestWhichPackagesAreSplit: their tests may be over in no time, and end otherwise apart.
+func TestWhichPackagesAreSplit(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct {
-		leaves  bool
-		seconds float64 // of each case, as far as known
-		chunks  int
-	}{{false, 0, 2}, {true, 0, 1}, {true, 5, 2}} {
+	for c, chunks := range map[suite.Case]int{
+		{}: 2, {Leaves: true}: 1, {Leaves: true, Seconds: 5}: 2, {Quick: true}: 1, {Quick: true, Seconds: 5}: 2, {Races: true, Seconds: 5}: 1,
+	} {
 		list := casesOf("a", "b", "c", "d", "e", "f")
 		for i := range list {
-			list[i].Seconds, list[i].Leaves = c.seconds, c.leaves && i == 0
+			list[i].Seconds, list[i].Leaves, list[i].Quick, list[i].Races = c.Seconds, c.Leaves && i == 0, c.Quick, c.Races
 		}
 		q := suite.New(list, suite.Options{Start: 1})
 		q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 2, Speed: 1}})
-		if orders := q.Next(start); len(orders) != c.chunks {
+		if orders := q.Next(start); len(orders) != chunks {
 			t.Errorf("%+v: %d chunks", c, len(orders))
 		}
 	}

@@ -1,6 +1,8 @@
 package suite
 
 import (
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/labmesh/labmesh"
@@ -33,4 +35,34 @@ func around(name string) (names []string) {
 		names = append(names, name[:at])
 	}
 	return names
+}
+
+// changing is what may be a time, a port or an address in a name.
+var changing = regexp.MustCompile(`[[:xdigit:]]*\d[[:xdigit:]]*`)
+
+// retriedAsOthers gives a Go subtest that failed the verdict of its retry, where its test has passed and called it otherwise then.
+func retriedAsOthers(results []Result) {
+	kin := func(c *Case) (test, all string) {
+		top, sub, _ := strings.Cut(c.Name, "/")
+		return c.File + "::" + top, c.File + "::" + top + "/" + changing.ReplaceAllString(sub, "0")
+	}
+	passedAt, anew := map[string]int{}, map[string][]Run{}
+	for _, r := range results {
+		if run := r.Last(); run.Framework == "go" && run.Try > 1 && run.Verdict == labmesh.TestPassed {
+			if passedAt[caseID(&run.TestCase)] = run.Try; len(r.Runs) == 1 {
+				_, all := kin(&r.Case)
+				anew[all] = append(anew[all], run)
+			}
+		}
+	}
+	for i := range results {
+		r := &results[i]
+		if len(anew) == 0 || !r.Verdict.Bad() {
+			continue
+		}
+		test, all := kin(&r.Case)
+		if at := slices.IndexFunc(anew[all], func(run Run) bool { return run.Try == passedAt[test] && run.Try > r.Last().Try }); at >= 0 {
+			r.Runs, r.Verdict, r.Flaky = append(slices.Clone(r.Runs), anew[all][at]), labmesh.TestPassed, true
+		}
+	}
 }

@@ -69,6 +69,7 @@ const (
 	astray                // in the list of those to be found by their places
 	out                   // in a chunk
 	settled               // it has its verdict
+	along                 // it has one, and is in the retry of its chain
 )
 
 // try is which try of the case comes next.
@@ -76,7 +77,7 @@ func (it *item) try() int {
 	if it.Case.Whole {
 		return it.tries + 1
 	}
-	return len(it.Runs) + 1
+	return max(len(it.Runs), it.Last().Try) + 1
 }
 
 // verdicts are all cases, and what became of each.

@@ -55,7 +55,7 @@ func (r *runner) choose() (chosen []suite.Case, wanted func(suite.Case) bool) {
 		r.cfg.Note("labmesh: none of these tests failed last, by %s: all run", p.runs)
 	}
 	c.OrNone = c.OrNone || failed > 0 // on another worker, perhaps
-	return c.pick(cases, &p), func(one suite.Case) bool {
+	return c.pick(cases, &p, r.cfg.Together), func(one suite.Case) bool {
 		bad, _ := p.of(&one)
 		return inPart(one) && (bad || !c.LastFailed || !c.OrNone)
 	}
@@ -78,16 +78,26 @@ func (p *past) count(lists []suite.List, inPart func(suite.Case) bool) (failed, 
 	return failed, len(seen)
 }
 
-// pick returns the cases to run, in their order.
-func (c *Choice) pick(cases []suite.Case, p *past) (chosen []suite.Case) {
+// pick returns the cases to run, in their order. Those that build on one another come first together.
+func (c *Choice) pick(cases []suite.Case, p *past, together suite.Unit) (chosen []suite.Case) {
 	bad := func(one suite.Case) bool { was, _ := p.of(&one); return was }
 	chosen = slices.Clone(cases)
 	if c.LastFailed && (c.OrNone || slices.ContainsFunc(cases, bad)) {
 		chosen = slices.DeleteFunc(chosen, func(one suite.Case) bool { return !bad(one) })
 	}
 	changed, recent := ranksOf(c.Changed), ranksOf(c.Recent)
+	failed, fresh := map[string]bool{}, map[string]bool{} // chains
+	for i := range chosen {
+		if chain := together.Chain(&chosen[i]); chain != "" {
+			was, known := p.of(&chosen[i])
+			failed[chain], fresh[chain] = failed[chain] || was, fresh[chain] || !known
+		}
+	}
 	rank := func(one *suite.Case) (group, age int) {
 		was, known := p.of(one)
+		if chain := together.Chain(one); chain != "" {
+			was, known = failed[chain], !fresh[chain]
+		}
 		switch {
 		case c.FailedFirst && was:
 			return 0, 0
@@ -119,9 +129,13 @@ func ranksOf(files []string) map[string]int {
 
 // noteChained says why slots may idle beside a long file, or that a part of the suite lacks what its tests need.
 func (c *Config) noteChained(cases []suite.Case) {
-	at := slices.IndexFunc(cases, func(one suite.Case) bool { return one.Chained })
+	at := slices.IndexFunc(cases, func(one suite.Case) bool { return one.Chained || one.Races })
 	switch {
 	case at < 0 || c.Together != "" || c.Shards.Parallel == 1:
+	case cases[at].Races && c.Shards.Parts > 1:
+		c.Note("labmesh: -race does not see races between tests of %q in different parts: --together file keeps them in one", cases[at].File)
+	case cases[at].Races:
+		c.Note("labmesh: packages with parallel tests stay whole under -race, such as %q", cases[at].File)
 	case c.Shards.Parts > 1:
 		c.Note("labmesh: the tests of %q seem to build on one another: --together file keeps them in one part", cases[at].File)
 	default:

@@ -35,7 +35,7 @@ func TestWhatComesFirst(t *testing.T) {
 		{"what has changed first", Choice{Changed: []string{"./c", "x", "b"}}, past{}, "c::1 b::1 b::new a::1 a::2 d::new"},
 		{"what failed and has changed", Choice{FailedFirst: true, Changed: []string{"b"}}, before, "a::2 c::1 b::1 b::new a::1 d::new"},
 	} {
-		chosen := c.choice.pick(cases, &c.past)
+		chosen := c.choice.pick(cases, &c.past, "")
 		var ids []string
 		for _, one := range chosen {
 			ids = append(ids, one.ID)
@@ -43,6 +43,13 @@ func TestWhatComesFirst(t *testing.T) {
 		if got := strings.Join(ids, " "); got != c.want {
 			t.Errorf("%s: %s, want %s", c.name, got, c.want)
 		}
+	}
+	got := ""
+	for _, one := range (&Choice{FailedFirst: true, NewFirst: true}).pick(cases, &before, suite.File) {
+		got += one.ID + " "
+	}
+	if got != "a::1 a::2 c::1 b::1 b::new d::new " {
+		t.Errorf("tests that build on one another: %s", got)
 	}
 }
 

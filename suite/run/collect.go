@@ -42,6 +42,10 @@ type collected struct {
 	Skipped string `json:"skipped"`
 	Leaves  bool   `json:"leaves"`
 	Chained bool   `json:"chained"`
+	Races   bool   `json:"races"`
+	Quick   bool   `json:"quick"`
+	Checked bool   `json:"checked"`
+	Tie     int    `json:"tie"`
 	Marked  bool   `json:"marked"`
 
 	Has      []string `json:"has"`
@@ -263,7 +267,10 @@ func readCollected(body io.Reader) (list suite.List, err error) {
 		case len(list.Cases) == casesMax:
 			return suite.List{}, fmt.Errorf("there are more than %d tests: give fewer paths", casesMax)
 		default:
-			list.Cases = append(list.Cases, suite.Case{ID: c.ID, File: c.File, Name: c.Name, Params: c.Params, Skipped: c.Skipped, Marked: c.Marked, Leaves: c.Leaves, Chained: c.Chained})
+			list.Cases = append(list.Cases, suite.Case{
+				ID: c.ID, File: c.File, Name: c.Name, Params: c.Params, Skipped: c.Skipped, Marked: c.Marked,
+				Leaves: c.Leaves, Chained: c.Chained, Races: c.Races, Quick: c.Quick, Checked: c.Checked, Tie: c.Tie,
+			})
 		}
 	}
 	switch {

@@ -86,7 +86,7 @@ func TestAFailureBeforeTheRecentRunsIsFound(t *testing.T) {
 	t.Parallel()
 	for branch, want := range map[string]string{"main": "rare", "work": "daily", "another": "rare"} {
 		p := must.Get(oldRuns(t, branch).past(oldCases()))(t)
-		if got := (&Choice{LastFailed: true}).pick(oldCases(), &p); len(got) != 1 || got[0].Name != want {
+		if got := (&Choice{LastFailed: true}).pick(oldCases(), &p, ""); len(got) != 1 || got[0].Name != want {
 			t.Errorf("on %s these failed last, by %s: %+v", branch, p.runs, got)
 		}
 	}

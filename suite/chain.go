@@ -1,0 +1,102 @@
+package suite
+
+import (
+	"slices"
+
+	"github.com/labmesh/labmesh"
+)
+
+// A chain is cases that build on one another. None of them says anything without those before it: it may fail, skip itself, or pass
+// with nothing to check. So a chain that broke off begins again, and a retry runs all of it.
+
+// chain is that of a case; nil where it has none.
+func (b *backlog) chain(it *item) []*item {
+	switch {
+	case it.strange || it.Case.Whole:
+		return nil
+	case b.together != "":
+		return b.groups[it.group].all
+	}
+	return b.chains[it.Case.File]
+}
+
+// rewind has the cases that ran in a chunk wait again, where their chain broke off: the chunk was lost amid it, or a case in
+// quarantine has ended its program. Failures stand.
+func (b *backlog) rewind(c *chunk, v *verdicts, lost bool) {
+	if v.stopped != "" {
+		return
+	}
+	breaks := func(it *item) bool {
+		fell := it.Verdict == labmesh.TestCrashed || it.Verdict == labmesh.TestTimeout
+		return lost && it.at == waiting || fell && it.Case.Quarantined && it.chunk == c.ID
+	}
+	broken := map[*item]bool{} // by the first of each chain
+	for _, it := range c.items {
+		chain := b.chain(it)
+		if len(chain) == 0 {
+			continue
+		}
+		if _, known := broken[chain[0]]; !known {
+			broken[chain[0]] = slices.ContainsFunc(chain, breaks)
+		}
+		if broken[chain[0]] && it.at == settled && !it.Verdict.Bad() && !it.Flaky {
+			v.set(it)
+			b.wait(it)
+		}
+	}
+}
+
+// mayRetry reports whether the rest of a case's chain has ended.
+func (b *backlog) mayRetry(it *item) bool {
+	for _, other := range slices.Backward(b.chain(it)) { // mostly the last one tells
+		if other.at != settled && other.at != retrying {
+			return false
+		}
+	}
+	return true
+}
+
+// retriedWith is what a worker runs of the chain of a case that it tries again; nil where a task has no room for that.
+func (b *backlog) retriedWith(it *item, w *worker) []*item {
+	chain := slices.DeleteFunc(slices.Clone(b.chain(it)), func(other *item) bool {
+		return other != it && (w.cannot(other) || other.unsteady() || other.at == settled && other.Verdict.Bad())
+	})
+	if large(chain) {
+		return nil
+	}
+	slices.SortFunc(chain, inSuite)
+	return chain
+}
+
+// widen has a retry that was handed out run the whole chain of its cases.
+func (b *backlog) widen(c *chunk) {
+	chain := b.retriedWith(c.items[0], c.worker)
+	if len(chain) == 0 {
+		return
+	}
+	c.Cases = nil
+	for _, it := range chain {
+		if c.Cases = append(c.Cases, it.Case); it.at == settled {
+			it.at, it.chunk = along, c.ID
+		}
+	}
+}
+
+// narrow takes the end of such a retry. Where that was lost after its own cases, the rest of the chain is still to run behind them.
+func (b *backlog) narrow(c *chunk, lost bool) {
+	for _, it := range b.chain(c.items[0]) {
+		if it.at != along || it.chunk != c.ID {
+			continue
+		}
+		if it.at = settled; lost && len(c.left) == 0 {
+			b.retry(it)
+		}
+	}
+}
+
+// ranInChain takes the run of a case that a retry of others has had in its chain, and reports whether its verdict stays.
+// What came after their failure may have passed for want of anything to check: a failure of that counts now.
+func (v *verdicts) ranInChain(c *chunk, it *item, run Run) (stays bool) {
+	it.at = settled
+	return (it.number < c.items[0].number || !run.Verdict.Bad()) && v.ranAlong(it, run)
+}

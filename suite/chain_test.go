@@ -1,0 +1,132 @@
+package suite_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/suite"
+)
+
+// steps is the queue of the cases a, b and c, which are a chain by a guess or by an option.
+func steps(retries int, guessed bool) *suite.Queue {
+	list, opts := casesOf("a", "b", "c"), suite.Options{Retries: retries, Divisible: true}
+	for i := range list {
+		list[i].Chained = guessed
+	}
+	if !guessed {
+		opts.Together = suite.File
+	}
+	q := suite.New(list, opts)
+	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 2, Speed: 1}})
+	return q
+}
+
+func namesOf(c *suite.Chunk) (names string) {
+	for _, one := range c.Cases {
+		names += one.Name
+	}
+	return names
+}
+
+func TestAChainRunsFromItsBeginning(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		retries int
+		chunks  []string // the cases of each, and their verdicts until its worker is lost
+		want    string
+	}{
+		"a lost worker":          {0, []string{"abc passed skipped", "abc passed passed failed"}, "passed passed failed"},
+		"after a failure":        {0, []string{"abc passed failed", "ac passed passed"}, "passed failed passed"},
+		"a retry":                {1, []string{"abc passed failed failed", "abc passed passed passed"}, "passed flaky flaky"},
+		"a retry that is lost":   {1, []string{"abc passed failed passed", "abc passed", "abc passed passed passed"}, "passed flaky passed"},
+		"or lost near its end":   {1, []string{"abc passed failed skipped", "abc passed passed", "abc passed passed failed"}, "passed flaky failed"},
+		"a skip for the failure": {1, []string{"abc passed failed skipped", "abc passed passed failed"}, "passed flaky failed"},
+		"another flaky test":     {2, []string{"abc passed failed passed", "abc passed passed failed", "abc passed passed passed"}, "passed flaky flaky"},
+		"a pass for it":          {1, []string{"abc passed failed passed", "abc passed passed failed"}, "passed flaky failed"},
+		"a step that works once": {1, []string{"abc passed failed passed", "abc failed passed passed"}, "flaky flaky passed"},
+	} {
+		for _, guessed := range []bool{false, true} {
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				q := steps(c.retries, guessed)
+				for _, words := range c.chunks {
+					runSteps(t, q, strings.Fields(words))
+				}
+				var got []string
+				for _, r := range q.Results() {
+					got = append(got, map[bool]string{false: string(r.Verdict), true: "flaky"}[r.Flaky])
+				}
+				if strings.Join(got, " ") != c.want || !q.Done() {
+					t.Errorf("%v, done: %v", got, q.Done())
+				}
+			})
+		}
+	}
+}
+
+func runSteps(t *testing.T, q *suite.Queue, words []string) {
+	t.Helper()
+	c := hand(t, q, start)
+	if namesOf(c) != words[0] {
+		t.Fatalf("%s are to run, want %s", namesOf(c), words[0])
+	}
+	src, end := suite.Source{Task: labmesh.TaskID(fmt.Sprint(c.ID)), Worker: "w1"}, suite.End{Started: true, Cause: labmesh.CauseExit}
+	for i, verdict := range words[1:] {
+		if orders := q.Next(start); len(orders) > 0 {
+			t.Fatalf("amid the chain: %+v", orders)
+		}
+		q.Recorded(c.ID, src, i, []labmesh.TestCase{record(c.Cases[i].Name, labmesh.TestVerdict(verdict))}, start)
+	}
+	if len(words) <= len(c.Cases) {
+		end.Cause = labmesh.CauseWorkerLost
+	}
+	q.Ended(c.ID, src, end, start)
+}
+
+func TestAChainBeginsAgainWhereItsSuiteIsTakenUp(t *testing.T) {
+	t.Parallel()
+	q := steps(0, true)
+	q.Resumed(suite.Source{Task: "t1", Worker: "w1"}, []labmesh.TestCase{record("a", labmesh.TestPassed)}, start)
+	runSteps(t, q, strings.Fields("abc passed passed passed"))
+}
+
+func TestAChainRunsAgainWithoutWhatEndedItInQuarantine(t *testing.T) {
+	t.Parallel()
+	list := casesOf("a", "b", "c")
+	list[1].Quarantined = true
+	q := suite.New(list, suite.Options{Together: suite.File})
+	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
+	runSteps(t, q, strings.Fields("abc passed timeout skipped"))
+	if runSteps(t, q, strings.Fields("ac passed failed")); !q.Done() || q.Counts().Bad != 1 {
+		t.Errorf("%+v", q.Counts())
+	}
+}
+
+// TestAChainMayHaveOtherTestsInBetween: plugins order tests across files, and a group of pytest-xdist spans them.
+func TestAChainMayHaveOtherTestsInBetween(t *testing.T) {
+	t.Parallel()
+	for _, together := range []suite.Unit{"", suite.File} {
+		list, truths := []suite.Case{}, map[string]truth{}
+		for i := range 20 {
+			c := suite.Case{File: fmt.Sprint("f", i), Name: fmt.Sprint("t", i), Seconds: 1}
+			if i%3 == 0 && together == "" {
+				c.File, c.Chained = "steps", true
+			} else if i%3 == 0 {
+				c.Tie = 1
+			}
+			c.ID = c.File + "::" + c.Name
+			list, truths[c.ID] = append(list, c), truth{seconds: 1}
+		}
+		m := &model{q: suite.New(list, suite.Options{Divisible: true, Together: together}), cases: truths, workers: machines(0.5, 1, 1, 1), files: 20, part: together != ""}
+		if err := m.run(); err != nil {
+			t.Fatal(err)
+		}
+		for i, r := range m.q.Results() {
+			if first := m.q.Results()[0].Last().Task; i%3 == 0 && r.Last().Task != first {
+				t.Errorf("together %q: %s ran in %s, and the first in %s", together, r.Case.ID, r.Last().Task, first)
+			}
+		}
+	}
+}
