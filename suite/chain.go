@@ -20,16 +20,17 @@ func (b *backlog) chain(it *item) []*item {
 	return b.chains[it.Case.File]
 }
 
-// rewind has the cases that ran in a chunk wait again, where their chain broke off: the chunk was lost amid it, or a case in
-// quarantine has ended its program. Failures stand.
+// cuts reports whether a case in quarantine has ended the program amid its chain. The others run again, and it does not.
+func (b *backlog) cuts(it *item) bool {
+	return it.Case.Quarantined && (it.Verdict == labmesh.TestCrashed || it.Verdict == labmesh.TestTimeout) && len(b.chain(it)) > 1
+}
+
+// rewind has the cases that ran in a chunk wait again, where it was lost amid their chain, or that was cut. Failures stand.
 func (b *backlog) rewind(c *chunk, v *verdicts, lost bool) {
 	if v.stopped != "" {
 		return
 	}
-	breaks := func(it *item) bool {
-		fell := it.Verdict == labmesh.TestCrashed || it.Verdict == labmesh.TestTimeout
-		return lost && it.at == waiting || fell && it.Case.Quarantined && it.chunk == c.ID
-	}
+	breaks := func(it *item) bool { return lost && it.at == waiting || b.cuts(it) && it.chunk == c.ID }
 	broken := map[*item]bool{} // by the first of each chain
 	for _, it := range c.items {
 		chain := b.chain(it)
@@ -82,15 +83,21 @@ func (b *backlog) widen(c *chunk) {
 	}
 }
 
-// narrow takes the end of such a retry. Where that was lost after its own cases, the rest of the chain is still to run behind them.
+// narrow takes the end of such a retry. Where that was cut, or lost after its own cases, the rest of the chain is still to run.
 func (b *backlog) narrow(c *chunk, lost bool) {
+	cut := false
 	for _, it := range b.chain(c.items[0]) {
-		if it.at != along || it.chunk != c.ID {
+		if it.chunk != c.ID {
 			continue
 		}
-		if it.at = settled; lost && len(c.left) == 0 {
+		missed := it.at == along && lost && len(c.left) == 0
+		if it.at == along {
+			it.at = settled
+		}
+		if missed || cut && it.at == settled && !it.Verdict.Bad() {
 			b.retry(it)
 		}
+		cut = cut || b.cuts(it)
 	}
 }
 

@@ -94,13 +94,20 @@ func TestAChainBeginsAgainWhereItsSuiteIsTakenUp(t *testing.T) {
 
 func TestAChainRunsAgainWithoutWhatEndedItInQuarantine(t *testing.T) {
 	t.Parallel()
-	list := casesOf("a", "b", "c")
-	list[1].Quarantined = true
-	q := suite.New(list, suite.Options{Together: suite.File})
-	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
-	runSteps(t, q, strings.Fields("abc passed timeout skipped"))
-	if runSteps(t, q, strings.Fields("ac passed failed")); !q.Done() || q.Counts().Bad != 1 {
-		t.Errorf("%+v", q.Counts())
+	for _, chunks := range [][]string{
+		{"abc passed timeout skipped", "ac passed failed", "ac passed failed"},
+		{"abc failed skipped skipped", "abc passed crashed skipped", "ac passed failed"},
+	} {
+		list := casesOf("a", "b", "c")
+		list[1].Quarantined = true
+		q := suite.New(list, suite.Options{Together: suite.File, Retries: 1})
+		q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
+		for _, words := range chunks {
+			runSteps(t, q, strings.Fields(words))
+		}
+		if !q.Done() || q.Counts().Bad != 1 {
+			t.Errorf("%q: %+v", chunks, q.Counts())
+		}
 	}
 }
 

@@ -274,7 +274,7 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 	if mine && q.skips.passOn(it, Run{tc, src}) {
 		return
 	}
-	if q.verdicts.ran(it, Run{tc, src}, mine || inChain) {
+	if q.verdicts.ran(it, Run{tc, src}, mine || inChain) && !q.backlog.cuts(it) {
 		q.backlog.retry(it)
 	}
 	if mine && tc.Verdict != labmesh.TestPassed {
