@@ -66,7 +66,7 @@ var pytestOptions = map[string]pytestOption{
 var writingOptions = strings.Fields(`--log-file --html --alluredir --report-log --json-report --cucumberjson --benchmark-json --benchmark-save --benchmark-autosave
 	--mpl-generate-path --mpl-results-path --force-regen --regen-all --store-durations`)
 
-// distUnits are what the values of --dist keep together. Of a group, most tests are in one file.
+// distUnits are what the values of --dist keep together. Workers say which files a group ties.
 var distUnits = map[string]suite.Unit{"loadfile": suite.File, "loadgroup": suite.File, "loadscope": suite.Class}
 
 // pytestValues are the values that pytest takes for options which it does not get, and so cannot refuse.
@@ -130,7 +130,7 @@ func takeArgs(a *app, f *testFlags, p *testPlan) error {
 				a.note("labmesh: tests share their files of snapshots, so the suite runs in one piece; --artifact PATTERN brings those back")
 			}
 		case "-n", "--numprocesses":
-			a.note("labmesh: %s %s is left out: the suite runs on all slots of the workers; --shards %[2]s bounds how many at the same time", w.name, w.value)
+			a.note("labmesh: %s %s is left out: the suite runs on all slots of the workers; --shards N bounds how many at the same time", w.name, w.value)
 		}
 		if slices.Contains(writingOptions, w.name) && len(f.artifacts) == 0 {
 			a.note("labmesh: what %s writes stays on the workers, a part for each interpreter: --artifact PATTERN brings it back, and --shards 1 keeps it whole", w.name)
