@@ -208,3 +208,30 @@ func until(t *testing.T, holds func() bool) {
 		}
 	}
 }
+
+// TestInterpretersOfOneMachineGetDatabasesOfTheirOwn, by fixtures like those of pytest-xdist and pytest-django.
+func TestInterpretersOfOneMachineGetDatabasesOfTheirOwn(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	for _, fixture := range []string{"worker_id", "django_db_modify_db_settings_xdist_suffix"} {
+		b, shared := newBed(t), t.TempDir()
+		tree := map[string]string{"test_a.py": strings.NewReplacer("FIXTURE", fixture, "SHARED", shared).Replace(`import os, time, pytest
+@pytest.fixture(scope="session")
+def FIXTURE(request): return getattr(request.config, "workerinput", {}).get("workerid", "master")
+def test_a(FIXTURE, request):
+    assert not hasattr(request.config, "workerinput")
+    os.mkdir("SHARED/" + FIXTURE)
+    while sorted(os.listdir("SHARED")) != ["gw1", "master"]: time.sleep(0.01)
+`)}
+		ended := make(chan chunk)
+		for range 2 {
+			a := b.attempt(t, tree, suite.Config{Framework: suite.Pytest, CaseTimeout: 60, Cases: ids("test_a.py::test_a")})
+			a.Task.Spec.Labels = map[string]string{"repository": shared}
+			go func() { ended <- b.run(t, a) }()
+		}
+		for range 2 {
+			got := <-ended
+			got.want(t, "test_a.py::test_a", labmesh.TestPassed, "")
+		}
+	}
+}

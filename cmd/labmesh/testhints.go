@@ -103,12 +103,12 @@ var (
 	tableContested = regexp.MustCompile(`(?i)database is locked|accessed by other users|deadlock (detected|found)|duplicate key value|\b(database|relation|table) \S+ already exists`)
 )
 
-// contested is what a machine has once, and the reason of a failure finds taken or gone; "" where it names nothing like that.
-func contested(reason string) string {
+// contested is what a machine has once, and a failure finds taken or gone; "" where it names nothing like that.
+func contested(reason, message string) string {
 	if m := fixedPath.FindStringSubmatch(reason); m != nil && !ownTemp.MatchString(m[1]) && pathContested.MatchString(reason) {
 		return m[1]
 	}
-	if tableContested.MatchString(reason) {
+	if tableContested.MatchString(reason) || strings.Contains(message, "Got an error recreating the test database") { // Django prints that, and exits
 		return "a database"
 	}
 	return ""

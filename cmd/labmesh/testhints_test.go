@@ -12,7 +12,7 @@ func TestWhatTestsMayShareIsNamed(t *testing.T) {
 		"open /tmp/lm3f9a/1/a: no such file or directory":                     "",
 		"assert '/tmp/a' == '/tmp/b'":                                         "",
 	} {
-		if got := contested(reason); got != want {
+		if got := contested(reason, reason); got != want {
 			t.Errorf("%s: %q, want %q", reason, got, want)
 		}
 	}

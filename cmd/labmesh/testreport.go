@@ -140,7 +140,7 @@ func (p *page) parted() {
 // crowded says what helps where tests seem to have got in one another's way.
 func (p *page) crowded(faults []suite.Fault) {
 	for _, f := range faults {
-		if what := contested(f.Reason); what != "" && p.rep.Workers[f.Cases[0].Last().Worker].Chunks > 1 {
+		if what := contested(f.Reason, f.Cases[0].Last().Message); what != "" && len(p.rep.Ran) > 1 {
 			p.line(p.a.paint(p.a.out, yellow, "hint: ") + "if tests that run at the same time share " + printable(what) + ": --exclusive runs one at a time on each worker, --shards 1 on all together")
 			return
 		}

@@ -25,6 +25,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 from labmesh_order import Order, tear_down
 from labmesh_reports import judge, reason, sections, subtest
+from labmesh_seat import seated
 from labmesh_shared import excuses, fixture_line, shared_by, stints, takes_down
 from labmesh_status import Status
 
@@ -416,7 +417,8 @@ def hooks(pytest, plugin, needs, cover, machine):
             if fixturedef.scope == "function" or request.node is plugin.item:  # as with the scope of a class, outside of any
                 yield
             else:
-                yield from plugin.timed(fixturedef, request)
+                with seated(fixturedef.argname, request.config, plugin.plan.get("repository", "")):
+                    yield from plugin.timed(fixturedef, request)
 
         @pytest.hookimpl(hookwrapper=True)
         def pytest_runtest_makereport(self, item, call):
