@@ -50,7 +50,7 @@ func (p *plan) files(s slot) []*item {
 
 // splits reports whether a file is to be split, where so many wait. One whose cases may build on one another is only for a gain that is known.
 func (p *plan) splits(g *group, goal float64, files int) bool {
-	if c := &g.waiting[0].Case; c.Chained || c.Races || c.Quick && !g.known() {
+	if c := &g.waiting[0].Case; c.Chained || c.Races || c.Single || c.Quick && !g.known() {
 		return false
 	}
 	if !p.tells(g) {

@@ -98,11 +98,12 @@ func TestNoInterpreterIsStartedForCrumbs(t *testing.T) {
 func TestWhichPackagesAreSplit(t *testing.T) {
 	t.Parallel()
 	for c, chunks := range map[suite.Case]int{
-		{}: 2, {Leaves: true}: 1, {Leaves: true, Seconds: 5}: 2, {Quick: true}: 1, {Quick: true, Seconds: 5}: 2, {Races: true, Seconds: 5}: 1,
+		{}: 2, {Leaves: true}: 1, {Leaves: true, Seconds: 5}: 2, {Quick: true}: 1, {Quick: true, Seconds: 5}: 2,
+		{Races: true, Seconds: 5}: 1, {Single: true, Seconds: 5}: 1,
 	} {
 		list := casesOf("a", "b", "c", "d", "e", "f")
 		for i := range list {
-			list[i].Seconds, list[i].Leaves, list[i].Quick, list[i].Races = c.Seconds, c.Leaves && i == 0, c.Quick, c.Races
+			list[i].Seconds, list[i].Leaves, list[i].Quick, list[i].Races, list[i].Single = c.Seconds, c.Leaves && i == 0, c.Quick, c.Races, c.Single
 		}
 		q := suite.New(list, suite.Options{Start: 1})
 		q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 2, Speed: 1}})

@@ -17,6 +17,20 @@ func sharesFiles(source []byte) bool {
 	return bytes.Contains(source, []byte("func TestMain(")) && removesHere.Match(source)
 }
 
+// ofMachine is what a machine has once: a database server, or a fixed path that tests remove. Each pattern begins with plain text,
+// which is found quickly.
+var ofMachine = []*regexp.Regexp{
+	regexp.MustCompile(`:(5432|3306|6379|27017|5672|9092|9200|11211)\b`),
+	regexp.MustCompile(`"((postgres|postgresql|mysql|mongodb|redis|amqp)://|[A-Z_]*(DATABASE_UR[LI]|_DSN)")`),
+	regexp.MustCompile(`dbname=`),
+	regexp.MustCompile(`os\.Remove(All)?\(("(/var)?/tmp/[^"]+"|filepath\.Join\(os\.TempDir\(\), "[^"]+"\))\)`),
+}
+
+// usesMachine reports whether a test file names such a thing. At home no two programs of its package use that at the same time.
+func usesMachine(source []byte) bool {
+	return slices.ContainsFunc(ofMachine, func(sign *regexp.Regexp) bool { return sign.Match(source) })
+}
+
 // checksLeaks is a TestMain that speaks of leaks, as one does that calls goleak.
 var checksLeaks = regexp.MustCompile(`func TestMain\((.*\n+\t)*.*[lL]eak`)
 
@@ -29,8 +43,16 @@ type goState struct {
 	tests    []string        // so far
 	skips    bool            // one of them skips itself for want of an earlier one
 	parallel int             // of them run beside others
+	single   bool            // they use what a machine has once
 	checked  bool            // a TestMain looks for leaks
 	long     bool            // they may take long
+}
+
+// file takes what the text of a test file says of its package.
+func (s *goState) file(f *ast.File, source []byte) {
+	s.long = s.long || mayTakeLong(f)
+	s.checked = s.checked || checksLeaks.Match(source)
+	s.single = s.single || usesMachine(source)
 }
 
 // declare takes a declaration at the top of a test file.

@@ -168,7 +168,7 @@ func (c *goChunk) listGo(ctx context.Context, n int, m *goAsked) (list []collect
 			top, _, _ := strings.Cut(name, "/")
 			one := collected{
 				ID: p.at + "::" + name, File: clipName(p.at), Name: clipName(name),
-				Leaves: state.leaving[top], Chained: chained, Races: races, Quick: !state.long, Checked: state.checked,
+				Leaves: state.leaving[top], Chained: chained, Races: races, Quick: !state.long, Checked: state.checked, Single: state.single,
 			}
 			if !slices.Contains(names, top) {
 				one.Error = fmt.Sprintf("there is no such test in %s: %s is mistyped, or its file needs other tags (-- -tags)", p.at, clipName(top))
@@ -312,8 +312,8 @@ func readGoTests(dir string, names []string) (all []string, state *goState, err 
 		if err != nil {
 			return nil, nil, err
 		}
-		shared, state.long = shared || sharesFiles(source), state.long || mayTakeLong(f)
-		state.checked = state.checked || checksLeaks.Match(source)
+		shared = shared || sharesFiles(source)
+		state.file(f, source)
 		for _, d := range f.Decls {
 			fn, ok := d.(*ast.FuncDecl)
 			switch {

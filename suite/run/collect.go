@@ -45,6 +45,7 @@ type collected struct {
 	Races   bool   `json:"races"`
 	Quick   bool   `json:"quick"`
 	Checked bool   `json:"checked"`
+	Single  bool   `json:"single"`
 	Tie     int    `json:"tie"`
 	Marked  bool   `json:"marked"`
 
@@ -269,7 +270,7 @@ func readCollected(body io.Reader) (list suite.List, err error) {
 		default:
 			list.Cases = append(list.Cases, suite.Case{
 				ID: c.ID, File: c.File, Name: c.Name, Params: c.Params, Skipped: c.Skipped, Marked: c.Marked,
-				Leaves: c.Leaves, Chained: c.Chained, Races: c.Races, Quick: c.Quick, Checked: c.Checked, Tie: c.Tie,
+				Leaves: c.Leaves, Chained: c.Chained, Races: c.Races, Quick: c.Quick, Checked: c.Checked, Single: c.Single, Tie: c.Tie,
 			})
 		}
 	}
