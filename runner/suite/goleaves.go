@@ -36,16 +36,15 @@ var checksLeaks = regexp.MustCompile(`func TestMain\((.*\n+\t)*.*[lL]eak`)
 
 // goState is what the tests of a package seem to leave to one another.
 type goState struct {
-	leaving  map[string]bool // tests that leave something behind
-	declared map[string]bool // variables of the test files
-	left     map[string]bool // variables that the tests so far have set
-	read     []string        // those of them that a later test reads
-	tests    []string        // so far
-	skips    bool            // one of them skips itself for want of an earlier one
-	parallel int             // of them run beside others
-	single   bool            // they use what a machine has once
-	checked  bool            // a TestMain looks for leaks
-	long     bool            // they may take long
+	leaving  map[string]bool  // tests that leave something behind
+	declared map[string]bool  // variables of the test files
+	uses     map[string]goUse // by function
+	tests    []string         // so far
+	skips    bool             // one of them skips itself for want of an earlier one
+	parallel int              // of them run beside others
+	single   bool             // they use what a machine has once
+	checked  bool             // a TestMain looks for leaks
+	long     bool             // they may take long
 }
 
 // file takes what the text of a test file says of its package.
@@ -68,7 +67,33 @@ func (s *goState) declare(d ast.Decl) {
 
 // chained reports whether a test reads what an earlier one has left in a variable of the test files, or they are steps.
 func (s *goState) chained() bool {
-	return s.skips || areSteps(s.tests) || slices.ContainsFunc(s.read, func(name string) bool { return s.declared[name] })
+	return s.skips || areSteps(s.tests) || s.passesVariables()
+}
+
+// passesVariables reports whether a test reads such a variable and does not set it. The helpers that it names count as part of it.
+func (s *goState) passesVariables() bool {
+	left := map[string]bool{}
+	for _, test := range s.tests {
+		all := []goUse{s.uses[test]}
+		for name := range all[0].named {
+			if helper, is := s.uses[name]; is && name != test {
+				all = append(all, helper)
+			}
+		}
+		for name := range left {
+			if slices.ContainsFunc(all, func(u goUse) bool { return u.named[name] }) && !slices.ContainsFunc(all, func(u goUse) bool { return u.sets[name] }) {
+				return true
+			}
+		}
+		for _, u := range all {
+			for _, name := range u.leaves {
+				if s.declared[name] {
+					left[name] = true
+				}
+			}
+		}
+	}
+	return false
 }
 
 // test takes the next test.
@@ -77,13 +102,19 @@ func (s *goState) test(fn *ast.FuncDecl, file *token.File, source []byte) {
 	if s.tests = append(s.tests, fn.Name.Name); isParallel(fn) {
 		s.parallel++
 	}
-	s.variables(fn, file, source)
+	s.uses[fn.Name.Name] = useOf(fn, file, source)
+	s.leaving[fn.Name.Name] = len(s.uses[fn.Name.Name].leaves) > 0
 }
 
-// variables notes those that a test reads and leaves. It leaves state where it sets a variable that is not its own, and does not set it back.
-// That is a guess from the text of the function: what is set twice counts as set back, and what the function calls is not seen.
-func (s *goState) variables(fn *ast.FuncDecl, file *token.File, source []byte) {
-	named := map[string]bool{}
+// goUse is what a function does with names that are not its own.
+type goUse struct {
+	named, sets map[string]bool
+	leaves      []string // variables that it sets, and does not set back
+}
+
+// useOf is a guess from the text of the function: what is set twice counts as set back, and what the function calls is not seen.
+func useOf(fn *ast.FuncDecl, file *token.File, source []byte) goUse {
+	u := goUse{named: map[string]bool{}, sets: map[string]bool{}}
 	own, set := map[string]bool{"_": true}, map[string][]ast.Expr{}
 	assign := func(how token.Token, targets ...ast.Expr) {
 		for _, to := range targets {
@@ -113,9 +144,7 @@ func (s *goState) variables(fn *ast.FuncDecl, file *token.File, source []byte) {
 		case *ast.ValueSpec:
 			declare(n.Names)
 		case *ast.Ident:
-			if s.left[n.Name] {
-				named[n.Name] = true
-			}
+			u.named[n.Name] = true
 		case *ast.Field:
 			declare(n.Names)
 		}
@@ -123,15 +152,14 @@ func (s *goState) variables(fn *ast.FuncDecl, file *token.File, source []byte) {
 	})
 	for _, times := range set {
 		name := variableOf(times[0])
-		if delete(named, name); len(times) == 1 && name != "" && !own[name] {
-			s.leaving[fn.Name.Name], s.left[name] = true, true
+		if u.sets[name] = !own[name]; len(times) == 1 && name != "" && !own[name] {
+			u.leaves = append(u.leaves, name)
 		}
 	}
-	for name := range named {
-		if !own[name] {
-			s.read = append(s.read, name)
-		}
+	for name := range own {
+		delete(u.named, name)
 	}
+	return u
 }
 
 // variableOf is the name that a.b[i] or *a begins with; "" where it begins with a call or the like.

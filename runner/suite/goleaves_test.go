@@ -37,6 +37,8 @@ func TestGoTestsThatBuildOnOneAnotherAreSeen(t *testing.T) {
 	t.Parallel()
 	for second, want := range map[string]bool{
 		"use(id)": true, "id = create(); use(id)": false, "id := 2; use(id)": false, "use(Debug)": false, `t.Skip("the previous test failed")`: true,
+		"need() }; func need() { use(id)": true, "anew(); use(id) }; func anew() { id = create()": false,
+		"anew() }; var key int; func anew() { key = 1 }; func TestC(t *testing.T) { use(key)": true,
 	} {
 		dir := t.TempDir()
 		text := "package a\nfunc TestA(t *testing.T) { id = create(); Debug = true }\nfunc TestB(t *testing.T) { " + second + " }\nvar id int\n"

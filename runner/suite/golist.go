@@ -297,7 +297,7 @@ func GoTests(dir string, names []string) ([]string, error) {
 // readGoTests is GoTests, and says which of them seem to leave state behind.
 func readGoTests(dir string, names []string) (all []string, state *goState, err error) {
 	var fuzz, examples []string
-	state = &goState{leaving: map[string]bool{}, declared: map[string]bool{}, left: map[string]bool{}}
+	state = &goState{leaving: map[string]bool{}, declared: map[string]bool{}, uses: map[string]goUse{}}
 	files, shared := token.NewFileSet(), false
 	for _, name := range names {
 		at := filepath.Join(dir, name)
@@ -323,6 +323,8 @@ func readGoTests(dir string, names []string) (all []string, state *goState, err 
 				state.test(fn, files.File(f.Pos()), source)
 			case goNamed(fn.Name.Name, "Fuzz"):
 				fuzz = append(fuzz, fn.Name.Name)
+			case !goNamed(fn.Name.Name, "Benchmark"):
+				state.uses[fn.Name.Name] = useOf(fn, files.File(f.Pos()), source)
 			}
 		}
 		shown := doc.Examples(f)
