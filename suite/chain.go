@@ -30,6 +30,7 @@ func (b *backlog) rewind(c *chunk, v *verdicts, lost bool) {
 	if v.stopped != "" {
 		return
 	}
+	lost = lost || slices.ContainsFunc(c.items, func(it *item) bool { return it.Verdict.Bad() && !it.Bad() }) // -x has stopped at a failure in quarantine
 	breaks := func(it *item) bool { return lost && it.at == waiting || b.cuts(it) && it.chunk == c.ID }
 	broken := map[*item]bool{} // by the first of each chain
 	for _, it := range c.items {
@@ -102,8 +103,8 @@ func (b *backlog) narrow(c *chunk, lost bool) {
 }
 
 // ranInChain takes the run of a case that a retry of others has had in its chain, and reports whether its verdict stays.
-// What came after their failure may have passed for want of anything to check: a failure of that counts now.
-func (v *verdicts) ranInChain(c *chunk, it *item, run Run) (stays bool) {
+// A failure counts: in each run, what came after one may have passed for want of anything to check.
+func (v *verdicts) ranInChain(it *item, run Run) (stays bool) {
 	it.at = settled
-	return (it.number < c.items[0].number || !run.Verdict.Bad()) && v.ranAlong(it, run)
+	return !run.Verdict.Bad() && v.ranAlong(it, run)
 }

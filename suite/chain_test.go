@@ -45,7 +45,7 @@ func TestAChainRunsFromItsBeginning(t *testing.T) {
 		"a skip for the failure": {1, []string{"abc passed failed skipped", "abc passed passed failed"}, "passed flaky failed"},
 		"another flaky test":     {2, []string{"abc passed failed passed", "abc passed passed failed", "abc passed passed passed"}, "passed flaky flaky"},
 		"a pass for it":          {1, []string{"abc passed failed passed", "abc passed passed failed"}, "passed flaky failed"},
-		"a step that works once": {1, []string{"abc passed failed passed", "abc failed passed passed"}, "flaky flaky passed"},
+		"a step that works once": {1, []string{"abc passed failed passed", "abc failed passed passed"}, "failed flaky passed"},
 	} {
 		for _, guessed := range []bool{false, true} {
 			t.Run(name, func(t *testing.T) {
@@ -74,6 +74,9 @@ func runSteps(t *testing.T, q *suite.Queue, words []string) {
 	}
 	src, end := suite.Source{Task: labmesh.TaskID(fmt.Sprint(c.ID)), Worker: "w1"}, suite.End{Started: true, Cause: labmesh.CauseExit}
 	for i, verdict := range words[1:] {
+		if verdict == "stop" {
+			break
+		}
 		if orders := q.Next(start); len(orders) > 0 {
 			t.Fatalf("amid the chain: %+v", orders)
 		}
@@ -96,6 +99,7 @@ func TestAChainRunsAgainWithoutWhatEndedItInQuarantine(t *testing.T) {
 	t.Parallel()
 	for _, chunks := range [][]string{
 		{"abc passed timeout skipped", "ac passed failed", "ac passed failed"},
+		{"abc passed failed stop", "ac passed failed", "abc passed failed failed"},
 		{"abc failed skipped skipped", "abc passed crashed skipped", "ac passed failed"},
 	} {
 		list := casesOf("a", "b", "c")

@@ -34,7 +34,9 @@ func (f *testFlags) goArgs(a *app, p *testPlan) error {
 		}
 	}
 	p.Choose, p.Args = nil, slices.Concat(chunks.FromGoflags(flags), p.Choose, p.Args) // the last of a name counts
-	f.failFast = f.failFast || chunks.StopsGo(p.Args)
+	if chunks.StopsGo(p.Args) {                                                        // workers pass it on to Go, unless a failure may be in quarantine or get a retry
+		f.failFast, p.Args = true, slices.DeleteFunc(p.Args, func(arg string) bool { return arg == "-failfast" })
+	}
 	if chunks.GoValue(p.Args, "p") == "1" && f.shards == "" {
 		f.shards = "1"
 		a.note("labmesh: -p 1 keeps packages from running at the same time, so the suite runs in one piece; --shards N runs N at a time")

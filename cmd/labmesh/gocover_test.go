@@ -31,7 +31,7 @@ func TestArgumentsForGo(t *testing.T) {
 	t.Chdir("sub")
 	a := newApp(strings.NewReader(""), io.Discard, io.Discard, func(string) (string, bool) { return "", false })
 	f, p := &testFlags{}, testPlan{Suite: detect.Suite{Framework: suiterun.Go, Root: root, Args: strings.Fields("-failfast -coverpkg ./... -modfile=../other.mod -race")}}
-	if err := f.goArgs(a, &p); err != nil || !f.failFast || strings.Join(p.Args, " ") != "-failfast -coverpkg ./sub/... -modfile=other.mod -race" {
+	if err := f.goArgs(a, &p); err != nil || !f.failFast || strings.Join(p.Args, " ") != "-coverpkg ./sub/... -modfile=other.mod -race" {
 		t.Errorf("%v, %v, %q", err, f.failFast, p.Args)
 	}
 	p.Args = strings.Fields("-p 1 -artifacts -outputdir out")
