@@ -141,3 +141,18 @@ func TestAChainMayHaveOtherTestsInBetween(t *testing.T) {
 		}
 	}
 }
+
+func TestTheRetryOfAChainIsTakenUpWhole(t *testing.T) {
+	t.Parallel()
+	q := steps(1, true)
+	for try, verdicts := range []string{"passed failed skipped", "passed passed"} {
+		var cases []labmesh.TestCase
+		for i, verdict := range strings.Fields(verdicts) {
+			cases = append(cases, labmesh.TestCase{File: "f.py", Name: "abc"[i : i+1], Verdict: labmesh.TestVerdict(verdict), Try: try + 1})
+		}
+		q.Resumed(suite.Source{Task: labmesh.TaskID(fmt.Sprint("t", try)), Worker: "w1"}, cases, start)
+	}
+	if runSteps(t, q, strings.Fields("abc passed passed failed")); q.Counts().Bad != 1 {
+		t.Errorf("%+v", q.Counts())
+	}
+}

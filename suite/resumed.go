@@ -38,10 +38,12 @@ func (q *Queue) Resumed(src Source, cases []labmesh.TestCase, now time.Time) {
 	w := q.meet(src.Worker)
 	before := *w
 	c := newChunk(w, items, 1)
-	q.hand(c, now)
+	if q.hand(c, now); len(items) > 0 && cases[0].Try > 1 {
+		c.Try = cases[0].Try
+		q.backlog.widen(c)
+	}
 	q.Recorded(c.ID, src, 0, cases, now)
-	q.Ended(c.ID, src, End{OK: true, Started: true}, now)
-	q.backlog.rewind(c, &q.verdicts, true)
+	q.Ended(c.ID, src, End{Started: true, Cause: labmesh.CausePreempted}, now) // it may have broken off amid a chain
 	*w = before // it shows nothing of how fast the worker is
 }
 
