@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -121,12 +122,24 @@ func (b Box) bwrap(p Program) []string {
 		args = append(args, "--ro-bind-try", dir, dir)
 	}
 	for _, file := range []string{b.Self[0], p.Path} { // they may be among what is hidden by now
-		args = append(args, "--ro-bind", file, file)
+		if !b.showsLink(file, p) {
+			args = append(args, "--ro-bind", file, file)
+		}
 	}
 	for _, dir := range p.Work {
 		args = append(args, "--bind", dir, dir)
 	}
 	return append(args, "--chdir", p.Dir, "--")
+}
+
+// showsLink reports whether a file is a symbolic link that p sees anyway. Bubblewrap 0.12 mounts nothing on one.
+func (b Box) showsLink(file string, p Program) bool {
+	if _, err := os.Readlink(file); err != nil {
+		return false
+	}
+	holds := func(dir string) bool { return strings.HasPrefix(file, filepath.Clean(dir)+"/") }
+	hidden := slices.ContainsFunc(b.Hide, holds) || p.Tmp != "" && holds(Tmp)
+	return !hidden || slices.ContainsFunc(b.Show, holds)
 }
 
 // Probe tries each sandbox with a program, and says which this machine can make,

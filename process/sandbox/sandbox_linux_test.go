@@ -221,6 +221,21 @@ func TestBubblewrapProtectsFiles(t *testing.T) {
 	}
 }
 
+func TestAProgramMayBeALink(t *testing.T) {
+	each(t, func(t *testing.T, level labmesh.Sandbox) {
+		b := box(t, t.TempDir())
+		b.Show = []string{filepath.Join(b.Hide[0], "envs")}
+		must.Do(t, os.Mkdir(b.Show[0], 0o700))
+		for _, dir := range []string{b.Hide[0], b.Show[0], t.TempDir()} {
+			link := filepath.Join(dir, "sh")
+			must.Do(t, os.Symlink("/bin/sh", link))
+			if cmd, out, _ := shut(t, b, level, link, "sh", "-c", "true"); cmd.Run() != nil {
+				t.Errorf("%s: %s", link, out)
+			}
+		}
+	})
+}
+
 func TestWhatIsNotThereIsSaid(t *testing.T) {
 	t.Parallel()
 	have, absent, _ := sandbox.Box{Self: []string{"/no/such/program"}}.Probe(t.Context())
