@@ -61,7 +61,7 @@ func (b *backlog) mayRetry(it *item) bool {
 // retriedWith is what a worker runs of the chain of a case that it tries again; nil where a task has no room for that.
 func (b *backlog) retriedWith(it *item, w *worker) []*item {
 	chain := slices.DeleteFunc(slices.Clone(b.chain(it)), func(other *item) bool {
-		return other != it && (w.cannot(other) || other.unsteady() || other.at == settled && other.Verdict.Bad())
+		return other != it && (w.cannot(other) || other.at == settled && (other.Verdict.Bad() || other.unsteady()))
 	})
 	if large(chain) {
 		return nil

@@ -156,3 +156,19 @@ func TestTheRetryOfAChainIsTakenUpWhole(t *testing.T) {
 		t.Errorf("%+v", q.Counts())
 	}
 }
+
+func TestARetryOfAChainGoesBackToTheWorkerThatHasAll(t *testing.T) {
+	t.Parallel()
+	q := steps(1, false)
+	q.Listed(suite.List{By: "w1", Cases: casesOf("a", "b", "c"), Has: []string{"numpy"}})
+	runSteps(t, q, strings.Fields("abc passed failed passed"))
+	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1}, {ID: "w2", Slots: 1}})
+	q.Listed(suite.List{By: "w2", Cases: casesOf("a", "b", "c")})
+	c, src, lacking := hand(t, q, start), suite.Source{Task: "t", Worker: "w2"}, record("c", labmesh.TestFailed)
+	lacking.Message = "ModuleNotFoundError: No module named 'numpy'"
+	q.Recorded(c.ID, src, 0, []labmesh.TestCase{record("a", labmesh.TestPassed), record("b", labmesh.TestPassed), lacking}, start)
+	q.Ended(c.ID, src, suite.End{Started: true, Cause: labmesh.CauseExit}, start)
+	if back := hand(t, q, start); c.Worker != "w2" || back.Worker != "w1" || namesOf(back) != "abc" || q.Counts().Bad > 0 {
+		t.Errorf("%+v, then %+v", c, back)
+	}
+}

@@ -50,7 +50,7 @@ func (p *plan) files(s slot) []*item {
 
 // splits reports whether a file is to be split, where so many wait. One whose cases may build on one another is only for a gain that is known.
 func (p *plan) splits(g *group, goal float64, files int) bool {
-	if c := &g.waiting[0].Case; c.Chained || c.Races || c.Single || c.Quick && !g.known() {
+	if c := &g.waiting[0].Case; c.Chained || c.Races || c.Single || c.Quick && g.sure < partWorth {
 		return false
 	}
 	if !p.tells(g) {
@@ -62,8 +62,5 @@ func (p *plan) splits(g *group, goal float64, files int) bool {
 
 // tells reports whether it is known how long the cases of a file take: of most of them, or from others that ended.
 func (p *plan) tells(g *group) bool {
-	return g.known() || g.waiting[0].gauge || p.q.times.Runs() >= runsTell
+	return g.sure >= sureLeast*(g.seconds-g.start) || g.waiting[0].gauge || p.q.times.Runs() >= runsTell
 }
-
-// known reports whether earlier runs say how long most of a file takes.
-func (g *group) known() bool { return g.sure >= sureLeast*(g.seconds-g.start) }

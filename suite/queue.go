@@ -239,7 +239,7 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 		return // it has its verdict
 	}
 	inChain := it.at == along && it.chunk == c.ID
-	if inChain && q.verdicts.ranInChain(it, Run{tc, src}) {
+	if inChain && (q.verdicts.ranInChain(it, Run{tc, src}) || q.skips.passBack(it, Run{tc, src})) {
 		return
 	}
 	if q.opts.MaxFail > 0 && q.verdicts.lost >= q.opts.MaxFail && tc.Verdict.Bad() {

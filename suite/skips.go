@@ -85,7 +85,7 @@ func (s *skips) passOn(it *item, r Run) bool {
 		return false
 	}
 	if len(it.Runs) > 0 {
-		return r.Worker != it.Last().Worker && s.passBack(it)
+		return s.passBack(it, r)
 	}
 	s.q.verdicts.set(it, r)
 	if it.hoped = s.hope(it); it.hoped == 0 {
@@ -97,7 +97,10 @@ func (s *skips) passOn(it *item, r Run) bool {
 }
 
 // passBack has a retry that lacked something made again, on the worker that came to the test itself.
-func (s *skips) passBack(it *item) bool {
+func (s *skips) passBack(it *item, r Run) bool {
+	if !r.Verdict.Bad() || !movable(r) || r.Worker == it.Last().Worker {
+		return false
+	}
 	able := s.q.meet(it.Last().Worker).self
 	if able == 0 || it.hoped == able || movable(it.Last()) {
 		return false
