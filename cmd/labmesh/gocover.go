@@ -33,10 +33,12 @@ func (f *testFlags) goArgs(a *app, p *testPlan) error {
 			flags = value
 		}
 	}
-	p.Choose, p.Args = nil, slices.Concat(chunks.FromGoflags(flags), p.Choose, p.Args) // the last of a name counts
-	if chunks.StopsGo(p.Args) {                                                        // workers pass it on to Go, unless a failure may be in quarantine or get a retry
-		f.failFast, p.Args = true, slices.DeleteFunc(p.Args, func(arg string) bool { return arg == "-failfast" })
+	set := chunks.FromGoflags(flags)
+	f.failFast = f.failFast || chunks.StopsGo(slices.Concat(set, p.Args))
+	if chunks.StopsGo(p.Args) { // workers pass it on to Go, unless a failure may be in quarantine or get a retry
+		p.Args = slices.DeleteFunc(p.Args, func(arg string) bool { return arg == "-failfast" })
 	}
+	p.Choose, p.Args = nil, slices.Concat(set, p.Choose, p.Args) // the last of a name counts
 	if chunks.GoValue(p.Args, "p") == "1" && f.shards == "" {
 		f.shards = "1"
 		a.note("labmesh: -p 1 keeps packages from running at the same time, so the suite runs in one piece; --shards N runs N at a time")
