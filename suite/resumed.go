@@ -44,7 +44,7 @@ func (q *Queue) Resumed(src Source, cases []labmesh.TestCase, now time.Time) {
 	}
 	q.Recorded(c.ID, src, 0, cases, now)
 	q.Ended(c.ID, src, End{Started: true, Cause: labmesh.CausePreempted}, now) // it may have broken off amid a chain
-	*w = before // it shows nothing of how fast the worker is
+	*w = before                                                                // it shows nothing of how fast the worker is
 }
 
 // withEarlier puts among results the failures that were kept so. They stand, unless retries were asked for: then the new run was one.
