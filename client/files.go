@@ -34,6 +34,9 @@ type BundleOptions struct {
 	Built []string
 	// TookBuilt is called for each file that is taken for Built alone, but not for those in a directory that is.
 	TookBuilt func(path string)
+	// Outline, unless it is nil, has the top of a git work tree get a .git with its commits, tags and index, and no content but
+	// the current one of files that are taken. It is called with what came of that; not where a rule takes .git, or leaves it out.
+	Outline func(failed error)
 	// NoIgnore takes also what git ignores and .labmeshignore leaves out.
 	NoIgnore bool
 	// Rules have the last word: patterns as in .gitignore that leave out what they
@@ -72,7 +75,7 @@ func (c *Client) UploadBundle(ctx context.Context, dir string, opts BundleOption
 	u := &upload{c: c, progress: opts.Progress, seen: map[content.Hash]bool{}}
 	m, err := pack.Dir(ctx, dir, pack.Options{
 		Paths: opts.Paths, Beside: opts.Beside, Built: opts.Built, TookBuilt: opts.TookBuilt, NoIgnore: opts.NoIgnore, Rules: opts.Rules, Unused: opts.Unused,
-		Refused: opts.Refused, LeftOut: opts.LeftOut, Private: opts.Private, Begin: opts.Begin, Limits: content.Bundle(),
+		Outline: opts.Outline, Refused: opts.Refused, LeftOut: opts.LeftOut, Private: opts.Private, Begin: opts.Begin, Limits: content.Bundle(),
 	}, u.put)
 	if err == nil {
 		err = u.flush(ctx)

@@ -138,6 +138,15 @@ func (g gitCommand) ignores(ctx context.Context, paths []string) []string {
 
 // run runs git, which reads in and prints a list that NUL divides.
 func (g gitCommand) run(ctx context.Context, in string, args ...string) ([]string, error) {
+	out, err := g.output(ctx, in, args...)
+	if err != nil {
+		return nil, err
+	}
+	return strings.Split(strings.TrimSuffix(out, "\x00"), "\x00"), nil
+}
+
+// output is what git prints when it reads in.
+func (g gitCommand) output(ctx context.Context, in string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, gitTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "git", slices.Concat(g.args, []string{"-c", "core.fsmonitor=false", "-c", "core.precomposeUnicode=false"}, args)...)
@@ -149,9 +158,9 @@ func (g gitCommand) run(ctx context.Context, in string, args ...string) ([]strin
 		if text := strings.Join(strings.Fields(said.String()), " "); text != "" {
 			err = errors.New(text[:min(len(text), gitWordsMax)])
 		}
-		return nil, fmt.Errorf("git: %w", err)
+		return "", fmt.Errorf("git: %w", err)
 	}
-	return strings.Split(strings.TrimSuffix(out.String(), "\x00"), "\x00"), nil
+	return out.String(), nil
 }
 
 // borrow has git read the index of a work tree whose configuration it does not

@@ -320,6 +320,11 @@ func (ig *ignore) wantsGit(name string) bool {
 	return r.Negate && slices.ContainsFunc(ig.paths, func(p []string) bool { return p[len(p)-1] == gitDir })
 }
 
+// keepsGit says whether a rule keeps the repository here.
+func (ig *ignore) keepsGit() bool {
+	return ig.asked.MatchDetail(gitDir+"/").Ignored || ig.ours.MatchDetail(gitDir+"/").Ignored
+}
+
 // unused tells of the rules that were asked for and match nothing: they may be mistyped.
 func (ig *ignore) unused(opts Options) {
 	for i, r := range opts.Rules {

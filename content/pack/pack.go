@@ -46,6 +46,9 @@ type Options struct {
 	Built []string
 	// TookBuilt is called for each file that is taken for Built alone, but not for those in a directory that is.
 	TookBuilt func(path string)
+	// Outline, unless it is nil, has the top of a git work tree get a .git with its commits, tags and index, and no content but
+	// the current one of files that are taken. It is called with what came of that; not where a rule takes .git, or leaves it out.
+	Outline func(failed error)
 	// NoIgnore also packs what git ignores and .labmeshignore leaves out, except .git.
 	NoIgnore bool
 	// Rules have the last word, also over NoIgnore: patterns as in .gitignore that

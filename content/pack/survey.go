@@ -1,6 +1,7 @@
 package pack
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -29,12 +30,14 @@ type entry struct {
 type trees struct {
 	entries []entry
 	roots   []*os.Root
+	made    string // a directory that was made to be packed, if any
 }
 
 func (t *trees) close() {
 	for _, r := range t.roots {
 		_ = r.Close() // it was only read
 	}
+	_ = os.RemoveAll(t.made) // it is among the temporary files
 }
 
 // refuse passes on that a path cannot be packed, or is the error that ends it.
@@ -66,7 +69,7 @@ func (t *trees) survey(ctx context.Context, dir string, opts Options) error {
 	if err != nil {
 		return err
 	}
-	if !opts.NoIgnore || len(opts.Rules) > 0 || opts.Private != nil {
+	if !opts.NoIgnore || len(opts.Rules) > 0 || opts.Private != nil || opts.Outline != nil {
 		if main.ignore, err = newIgnore(ctx, dir, opts); err != nil {
 			return err
 		}
@@ -84,6 +87,9 @@ func (t *trees) survey(ctx context.Context, dir string, opts Options) error {
 	}
 	if main.ignore != nil {
 		main.ignore.unused(opts)
+		if err := t.repository(ctx, main.ignore, opts); err != nil {
+			return err
+		}
 	}
 	for at, dir := range opts.Also {
 		if err := content.CheckPath(at); err != nil {
@@ -310,11 +316,26 @@ func (w *walker) add(name string, mode fs.FileMode, info fs.FileInfo, named bool
 		if err != nil {
 			return w.refuse(w.opts, e.Path, cause(err))
 		}
-		e.Kind, e.Target = content.Link, target
+		e.Kind, e.Target = content.Link, w.within(name, target)
 	default:
 		return w.refuse(w.opts, e.Path, special(mode))
 	}
 	return w.append(e)
+}
+
+// within is the target of a link, as seen from the link where it names a place in the directory by its whole path.
+func (w *walker) within(link, target string) string {
+	dir, err := filepath.Abs(w.root.Name())
+	if err != nil || !filepath.IsAbs(target) {
+		return target
+	}
+	resolved, _ := filepath.EvalSymlinks(dir) // without it the name as given counts
+	for _, dir := range []string{dir, cmp.Or(resolved, dir)} {
+		if below, is := strings.CutPrefix(target+"/", dir+"/"); is {
+			return cmp.Or(strings.TrimRight(strings.Repeat("../", strings.Count(link, "/"))+strings.TrimLeft(below, "/"), "/"), ".")
+		}
+	}
+	return target
 }
 
 func (w *walker) append(e entry) error {

@@ -1,0 +1,207 @@
+package detect
+
+import (
+	"bytes"
+	"iter"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	suiterun "github.com/labmesh/labmesh/suite/run"
+)
+
+// Tests that miss something on a worker may skip themselves, or check an empty list. Their text tells much of what they would miss.
+
+// pathsMax bounds how many strings are looked up as paths.
+const pathsMax = 5000
+
+var (
+	ofTests  = regexp.MustCompile(`(?i)(test|spec|settings).*\.(py|go|[cm]?[jt]sx?|rb|php|rs|java|cc?|cpp|r|sh|bash)$|\.bats$`)
+	testFile = regexp.MustCompile(`^test_.*\.py$|_test\.(py|go)$`)
+	readsEnv = regexp.MustCompile(`(?:(?:environ\.get|[gG]etenv|LookupEnv|env::var|ENV\.fetch)\(|(?:environ|env|ENV)\[)\s*["'](\w+)["'](\]\s*=[^=])?` +
+		`|process\.env\.(\w+)(\s*=[^=])?|["'](\w+)["']() (?:not )?in (?:os\.)?environ`) // each name, and what sets it
+
+	// pathText is a string without blanks, or several that are joined as the parts of a path.
+	pathText  = regexp.MustCompile(`["'][\w.*/+@-]+["'](?:\)?(?: ?/ ?|, )["'][\w.*/+@-]+["'])*`)
+	pathJoint = regexp.MustCompile(`["'][^"']+["']`)
+	// pathSigns are in lines that look for files, and ownSigns in those that make their own.
+	pathSigns = []string{"Path(", "path.", "open(", "Open(", "glob(", "Glob(", "listdir(", "walk(", "Stat(", "ReadDir(", "ReadFile(", "exists", `/ "`, "/ '", "subprocess.", "Command("}
+	ownSigns  = []string{"tmp", "temp_", "tempdir", "TempDir", `"w`, "'w", "write", "mkdir", "makedirs"}
+)
+
+// Use is something that a file asks for by name.
+type Use struct{ Name, File string }
+
+// Uses is what the tests of a project seem to ask for. Each thing is there once, and files are named from the root.
+type Uses struct {
+	Variables []Use
+	Paths     []Use  // that are there, from the root; some may lead out of it
+	Git       string // a file that asks for the repository; "" where none does
+}
+
+// reader gathers Uses.
+type reader struct {
+	Uses
+	root string
+	seen map[string]bool
+}
+
+// Uses reads the tests of the project, and the sources that they may run.
+func (p *Suite) Uses() Uses {
+	r := reader{root: p.Root, seen: map[string]bool{}}
+	for file := range p.files() {
+		switch {
+		case !p.speaks(file):
+		case ofTests.MatchString(file):
+			r.test(file, head(filepath.Join(p.Root, file)))
+		case p.Framework == suiterun.Go || path.Ext(file) == ".py" && isFile(filepath.Join(p.Root, path.Dir(file), "__init__.py")):
+			r.source(file, head(filepath.Join(p.Root, file)))
+		}
+	}
+	for _, script := range r.Paths {
+		if ext := path.Ext(script.Name); filepath.IsLocal(script.Name) && (ext == ".sh" || ext == ".py" || ext == "") {
+			r.source(script.Name, head(filepath.Join(p.Root, script.Name)))
+		}
+	}
+	return r.Uses
+}
+
+// speaks reports whether a file is in the language of the framework.
+func (p *Suite) speaks(file string) bool {
+	switch p.Framework {
+	case suiterun.Go:
+		return path.Ext(file) == ".go" && !goSkips.MatchString(file)
+	case suiterun.Pytest, suiterun.Unittest:
+		return path.Ext(file) == ".py" && !pythonSkips.MatchString(file)
+	}
+	return true
+}
+
+// files are those at the paths of the tests, and then the first of all that is sent, without the files of other tests.
+func (p *Suite) files() iter.Seq[string] {
+	tops := slices.Concat(p.Paths, p.Files, p.Sent())
+	if len(p.Ship) == 0 {
+		tops = append(tops, ".")
+	}
+	return func(yield func(string) bool) {
+		seen := map[string]bool{}
+		for i, top := range tops {
+			top, _, _ = strings.Cut(top, "::")
+			if top = filepath.Join(p.Root, strings.TrimSuffix(top, "...")); seen[top] {
+				continue
+			}
+			for _, file := range append(slices.Collect(testFiles(top, testFilesLooked)), top) {
+				rel, _ := filepath.Rel(p.Root, file) // it is below
+				other := len(p.Paths) > 0 && i >= len(p.Paths) && testFile.MatchString(filepath.Base(file))
+				if !seen[file] && !other && !yield(filepath.ToSlash(rel)) {
+					return
+				}
+				seen[file] = true
+			}
+		}
+	}
+}
+
+func (r *reader) test(file string, text []byte) {
+	for line := range linesWith(text, "env", "Env", "ENV") {
+		for _, m := range readsEnv.FindAllStringSubmatch(line, -1) {
+			for i := 1; i < len(m); i += 2 {
+				if m[i] != "" && m[i+1] == "" && r.first("$"+m[i]) {
+					r.Variables = append(r.Variables, Use{m[i], file})
+				}
+			}
+		}
+	}
+	for line := range linesWith(text, pathSigns...) {
+		if !strings.ContainsAny(line, `"'`) || slices.ContainsFunc(ownSigns, func(sign string) bool { return strings.Contains(line, sign) }) {
+			continue
+		}
+		for _, text := range pathText.FindAllString(line, -1) {
+			r.parts(file, pathJoint.Split(text[1:len(text)-1], -1))
+		}
+	}
+	r.source(file, text)
+}
+
+// source reads a file that tests may run.
+func (r *reader) source(file string, text []byte) {
+	if bytes.Contains(text, []byte("load_dotenv(")) || bytes.Contains(text, []byte("godotenv.Load(")) {
+		r.look(file, ".env")
+	}
+	for line := range linesWith(text, "//go:embed ") {
+		for _, pattern := range strings.Fields(line)[1:] {
+			r.glob(file, path.Join(path.Dir(file), strings.TrimPrefix(strings.Trim(pattern, "\"`"), "all:")))
+		}
+	}
+	if r.Git == "" && asksGit(text) {
+		r.Git = file
+	}
+}
+
+// parts takes strings that follow one another: as one path, or else as the words of a command.
+func (r *reader) parts(file string, parts []string) {
+	r.look(file, path.Join(parts...))
+	for _, part := range parts {
+		if len(parts) > 1 && strings.ContainsAny(part, "./") {
+			r.look(file, part)
+		}
+	}
+}
+
+// look looks for a path beside a file, and from each directory above it.
+func (r *reader) look(file, name string) {
+	if path.IsAbs(name) || strings.Trim(name, "./*") == "" {
+		return
+	}
+	for dir := path.Dir(file); !r.glob(file, path.Join(dir, name)) && dir != "." && name[0] != '*'; dir = path.Dir(dir) {
+	}
+}
+
+// glob takes the paths that fit a pattern, and reports whether there are any.
+func (r *reader) glob(file, pattern string) bool {
+	if found, known := r.seen[pattern]; known || len(r.seen) > pathsMax {
+		return found
+	}
+	var names []string
+	if dir, last := path.Split(pattern); strings.Contains(last, "*") {
+		entries, _ := os.ReadDir(filepath.Join(r.root, dir)) // what cannot be read has none
+		for _, e := range entries {
+			if fits, _ := path.Match(last, e.Name()); fits {
+				names = append(names, dir+e.Name())
+			}
+		}
+	} else if _, err := os.Stat(filepath.Join(r.root, pattern)); err == nil {
+		names = append(names, pattern)
+	}
+	for _, name := range names[:min(len(names), pathsMax)] {
+		r.Paths = append(r.Paths, Use{name, file})
+	}
+	r.seen[pattern] = len(names) > 0
+	return len(names) > 0
+}
+
+func (r *reader) first(name string) bool {
+	defer func() { r.seen[name] = true }()
+	return !r.seen[name]
+}
+
+// linesWith are the lines that have one of some signs, for each sign. It is much faster than an expression.
+func linesWith(text []byte, signs ...string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for _, sign := range signs {
+			for rest := text; ; {
+				at := bytes.Index(rest, []byte(sign))
+				if at < 0 {
+					break
+				}
+				var line []byte
+				if line, rest, _ = bytes.Cut(rest[bytes.LastIndexByte(rest[:at], '\n')+1:], []byte("\n")); !yield(string(line)) {
+					return
+				}
+			}
+		}
+	}
+}
