@@ -71,6 +71,8 @@ func (b *backlog) join(it *item) {
 	name := b.together.of(it.Case)
 	if b.together == File && it.Case.Tie != 0 {
 		name = "/" + strconv.Itoa(it.Case.Tie) // no file is called so
+	} else if b.together == File {
+		name = it.Case.lead()
 	}
 	at, ok := b.named[name]
 	if !ok {
@@ -80,7 +82,7 @@ func (b *backlog) join(it *item) {
 	}
 	it.group, b.groups[at].all = at, append(b.groups[at].all, it)
 	if it.Case.Chained || it.Case.Races || it.Case.Checked {
-		b.chains[it.Case.File] = append(b.chains[it.Case.File], it)
+		b.chains[it.Case.lead()] = append(b.chains[it.Case.lead()], it)
 	}
 }
 

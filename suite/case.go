@@ -1,6 +1,8 @@
 package suite
 
 import (
+	"cmp"
+
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/estimate"
 )
@@ -28,6 +30,8 @@ type Case struct {
 	Leaves bool
 	// Chained says that cases of its file seem to read what earlier ones have left. Such a file is not parted.
 	Chained bool `json:"-"`
+	// Joins is the first file of a chain over several that its own is in, or "".
+	Joins string `json:"-"`
 	// Races says that the race detector is to see the cases of its file side by side. Such a file is not parted either.
 	Races bool `json:"-"`
 	// Single says that its file seems to use what a machine has once, such as a database. Nor is that parted.
@@ -41,6 +45,9 @@ type Case struct {
 	// Home is the worker that collected it, "" when nobody knows.
 	Home labmesh.WorkerID
 }
+
+// lead is the file that stands for that of the case, and for all that are chained to it.
+func (c *Case) lead() string { return cmp.Or(c.Joins, c.File) }
 
 // work is what a case and the records of its runs have in common.
 func (c *Case) work() estimate.Work { return work(c.File, c.Name, c.Params) }
@@ -229,7 +236,7 @@ func (u Unit) Chain(c *Case) string {
 	case u != "":
 		return u.of(*c)
 	case c.Chained:
-		return c.File
+		return c.lead()
 	}
 	return ""
 }

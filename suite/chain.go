@@ -17,7 +17,7 @@ func (b *backlog) chain(it *item) []*item {
 	case b.together != "":
 		return b.groups[it.group].all
 	}
-	return b.chains[it.Case.File]
+	return b.chains[it.Case.lead()]
 }
 
 // cuts reports whether a case in quarantine has ended the program amid its chain. The others run again, and it does not.

@@ -1,9 +1,12 @@
 package suite_test
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
+
+	"pgregory.net/rapid"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/suite"
@@ -170,5 +173,54 @@ func TestARetryOfAChainGoesBackToTheWorkerThatHasAll(t *testing.T) {
 	q.Ended(c.ID, src, suite.End{Started: true, Cause: labmesh.CauseExit}, start)
 	if back := hand(t, q, start); c.Worker != "w2" || back.Worker != "w1" || namesOf(back) != "abc" || q.Counts().Bad > 0 {
 		t.Errorf("%+v, then %+v", c, back)
+	}
+}
+
+func TestFilesOfOneChainRunInOneInterpreter(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(t *rapid.T) {
+		list, truths, lead := []suite.Case{}, map[string]truth{}, ""
+		known, together := rapid.Bool().Draw(t, "known"), rapid.SampledFrom([]suite.Unit{"", "", suite.File}).Draw(t, "together")
+		for f, chained := range rapid.SliceOfN(rapid.Bool(), 2, 12).Draw(t, "chained") {
+			for i, seconds := range rapid.SliceOfN(rapid.Float64Range(0.01, 5), 1, 6).Draw(t, "seconds") {
+				c := suite.Case{ID: fmt.Sprint("f", f, "::t", i), File: fmt.Sprint("f", f), Name: fmt.Sprint("t", i), Chained: chained}
+				if chained {
+					lead = cmp.Or(lead, c.File)
+					c.Joins = lead
+				}
+				if known {
+					c.Seconds = seconds
+				}
+				list, truths[c.ID] = append(list, c), truth{seconds: seconds}
+			}
+		}
+		m := &model{q: suite.New(list, suite.Options{Divisible: true, Together: together}), cases: truths, workers: machines(0.5, 1, 1, 1), latency: 0.01,
+			files: rapid.SampledFrom([]int{0, 2, 20}).Draw(t, "opened"), part: rapid.Bool().Draw(t, "part") || together != ""}
+		if err := m.run(); err != nil {
+			t.Fatal(err)
+		}
+		var first labmesh.TaskID
+		for _, r := range m.q.Results() {
+			if r.Case.Chained {
+				if first = cmp.Or(first, r.Last().Task); r.Last().Task != first || first == "" {
+					t.Fatalf("%s ran in %q, and the first in %q", r.Case.ID, r.Last().Task, first)
+				}
+			}
+		}
+	})
+}
+
+func TestARetryRunsAllThatBelongsTogether(t *testing.T) {
+	t.Parallel()
+	for _, mark := range []func(*suite.Case){
+		func(c *suite.Case) { c.Races = true }, func(c *suite.Case) { c.Checked = true }, func(c *suite.Case) { c.Chained, c.Joins = true, "e.py" },
+	} {
+		list := casesOf("a", "b")
+		mark(&list[0])
+		mark(&list[1])
+		q := suite.New(list, suite.Options{Retries: 1, Parallel: 1, Divisible: true})
+		q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
+		runSteps(t, q, strings.Fields("ab passed failed"))
+		runSteps(t, q, strings.Fields("ab passed passed"))
 	}
 }

@@ -14,21 +14,21 @@ import (
 // partWorth is how many seconds at speed 1 the cases of a file take besides its longest one, at least, if it is to be parted.
 const partWorth = 1.0
 
-// file is cases of one file that come one after the other in the suite; of a chained one, all.
+// file is cases of one file that come one after the other in the suite; of a chained one all, with those of files that are chained to it.
 type file struct{ items []*item }
 
 // joinFiles tells each case which others are of its file.
 func joinFiles(items []*item) {
 	chained := map[string]*file{}
 	for i, it := range items {
-		of := chained[it.Case.File]
+		of := chained[it.Case.lead()]
 		if i > 0 && it.Case.File == items[i-1].Case.File {
 			of = items[i-1].file
 		}
 		if of != nil {
 			it.file, of.items = of, append(of.items, it)
 		} else if it.Case.Chained {
-			chained[it.Case.File] = it.file
+			chained[it.Case.lead()] = it.file
 		}
 	}
 }
@@ -102,6 +102,9 @@ func (p *parting) take(s slot, items []*item) []*item {
 	after := s.after()
 	for _, some := range byFile(items) {
 		of := some[0].file
+		if some[0].Case.Chained && slices.ContainsFunc(of.items, func(it *item) bool { return it.at == waiting && it.number <= after }) {
+			continue // this interpreter is past its beginning
+		}
 		all := slices.DeleteFunc(slices.Clone(of.items), func(it *item) bool { return it.at != waiting || it.number <= after || s.w.cannot(it) })
 		if len(all) == len(some) || !p.whole(of) {
 			f.takeAll(some)
@@ -119,6 +122,9 @@ func (p *parting) leave(c *chunk, items []*item, to *slot) (whole []*item) {
 		if !p.whole(of) {
 			whole = append(whole, some...)
 			continue
+		}
+		if some[0].Case.Joins != "" {
+			continue // a chunk gives back each file by itself, and may have come to the first
 		}
 		all := slices.DeleteFunc(slices.Clone(of.items), func(it *item) bool { return it.chunk != c.ID })
 		if _, left := c.left[all[0]]; left && all[0] != p.runs(c) && all[0].number > to.after() && 2*len(some) > len(all) && !slices.ContainsFunc(all, to.w.cannot) {

@@ -39,6 +39,7 @@ type collected struct {
 	Skipped string `json:"skipped,omitempty"` // why this file skipped itself: it has this verdict
 	Leaves  bool   `json:"leaves,omitempty"`  // it seems to leave state behind, on which later tests may rely
 	Chained bool   `json:"chained,omitempty"` // tests of its file seem to read what earlier ones have left
+	Joins   string `json:"joins,omitempty"`   // the first of several files whose tests do
 	Races   bool   `json:"races,omitempty"`   // the race detector is to see the parallel tests of its package side by side
 	Quick   bool   `json:"quick,omitempty"`   // nothing in the tests of its package says that they take long
 	Checked bool   `json:"checked,omitempty"` // its package looks for leaks when all its tests have passed

@@ -12,7 +12,7 @@ import (
 )
 
 // Tests are chained where one reads what an earlier one has left in a variable. Apart they fail, or skip themselves and hide a failure.
-// It is a guess from the text: what a test does by way of another module is not seen.
+// It is a guess from the text: what a test does by way of the code under test is not seen.
 
 const (
 	pySourceMax = 2 << 20 // bytes of a file that are looked at
@@ -53,11 +53,19 @@ func chainedFiles(root string, list []collected) []collected {
 	}
 	defer dir.Close()
 	chained, shared := map[string]bool{}, map[string][]string{}
-	for i, one := range list {
+	across := pyAcross{root: dir, leads: map[string]string{}, places: map[string]string{}}
+	for _, one := range list {
 		if _, known := chained[one.File]; !known && strings.HasSuffix(one.File, ".py") {
-			chained[one.File] = pyChained(pySource(dir, one.File), fixturesIn(dir, path.Dir(one.File), shared)...)
+			text := pySource(dir, one.File)
+			file := readPython(text, fixturesIn(dir, path.Dir(one.File), shared))
+			chained[one.File] = file.chained(text)
+			across.add(one.File, text, file)
 		}
-		list[i].Chained = chained[one.File]
+	}
+	across.joinNumbered(list)
+	for i, one := range list {
+		list[i].Joins = across.leads[one.File]
+		list[i].Chained = chained[one.File] || list[i].Joins != ""
 	}
 	return list
 }
@@ -96,15 +104,14 @@ func pySource(dir *os.Root, name string) string {
 	return string(text)
 }
 
-// pyChained reports whether some tests in the text of a file are chained, or marks put them in an order. They may share fixtures of other files.
-func pyChained(text string, fixtures ...string) bool {
+// chained reports whether some tests in the text of the file are chained, or marks put them in an order.
+func (p *pyFile) chained(text string) bool {
 	if pyOrders.MatchString(text) {
 		return true
 	}
-	file := readPython(text, fixtures)
 	var tests []*pyFunction
 	var names []string
-	for _, f := range file.functions {
+	for _, f := range p.functions {
 		if !strings.HasPrefix(f.name, "test") {
 			continue
 		}
@@ -113,7 +120,7 @@ func pyChained(text string, fixtures ...string) bool {
 		}
 		tests, names = append(tests, f), append(names, f.name)
 	}
-	return areSteps(names) || slices.ContainsFunc(file.functions, (*pyFunction).setsAndSkips) || file.passesVariables(tests) || file.passesByName(tests)
+	return areSteps(names) || slices.ContainsFunc(p.functions, (*pyFunction).setsAndSkips) || p.passesVariables(tests) || p.passesByName(tests)
 }
 
 // passesVariables reports whether a test needs a variable that an earlier one has set.
@@ -139,6 +146,7 @@ func (p *pyFile) passesVariables(tests []*pyFunction) bool {
 	return false
 }
 
+// readPython reads the text of a file, whose tests may share fixtures of other files.
 func readPython(text string, fixtures []string) *pyFile {
 	file := &pyFile{helpers: map[string]*pyFunction{}, shared: map[string]bool{}, lasts: map[string]bool{"pytest": true}, suites: map[string]bool{"self.__class__": true, "type(self)": true}}
 	for _, name := range slices.Concat(fixtures, sharedFixtures(text)) {

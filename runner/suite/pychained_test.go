@@ -114,3 +114,5 @@ func FuzzAnyTextCanBeLookedAtForChains(f *testing.F) {
 	f.Add(steps("global a; a = 1; STATE[1] = 2; self.ids.append(1)", "use(b, self.c)"))
 	f.Fuzz(func(_ *testing.T, text string) { pyChained(text) })
 }
+
+func pyChained(text string) bool { return readPython(text, nil).chained(text) }

@@ -130,7 +130,12 @@ func ranksOf(files []string) map[string]int {
 // noteChained says why slots may idle beside a long file, or that a part of the suite lacks what its tests need.
 func (c *Config) noteChained(cases []suite.Case) {
 	at := slices.IndexFunc(cases, func(one suite.Case) bool { return one.Chained || one.Races })
+	joined := slices.IndexFunc(cases, func(one suite.Case) bool { return one.Joins != "" && one.Joins != one.File })
 	switch {
+	case joined >= 0 && c.Shards.Parts > 1:
+		c.Note("labmesh: the tests of %q seem to build on those of %q, which may be in another part", cases[joined].File, cases[joined].Joins)
+	case joined >= 0 && c.Together != suite.Class && c.Shards.Parallel != 1:
+		c.Note("labmesh: the tests of %q seem to build on those of %q, so one interpreter runs them", cases[joined].File, cases[joined].Joins)
 	case at < 0 || c.Together != "" || c.Shards.Parallel == 1:
 	case cases[at].Races && c.Shards.Parts > 1:
 		c.Note("labmesh: -race does not see races between tests of %q in different parts: --together file keeps them in one", cases[at].File)

@@ -42,6 +42,7 @@ type collected struct {
 	Skipped string `json:"skipped"`
 	Leaves  bool   `json:"leaves"`
 	Chained bool   `json:"chained"`
+	Joins   string `json:"joins"`
 	Races   bool   `json:"races"`
 	Quick   bool   `json:"quick"`
 	Checked bool   `json:"checked"`
@@ -270,7 +271,7 @@ func readCollected(body io.Reader) (list suite.List, err error) {
 		default:
 			list.Cases = append(list.Cases, suite.Case{
 				ID: c.ID, File: c.File, Name: c.Name, Params: c.Params, Skipped: c.Skipped, Marked: c.Marked,
-				Leaves: c.Leaves, Chained: c.Chained, Races: c.Races, Quick: c.Quick, Checked: c.Checked, Single: c.Single, Tie: c.Tie,
+				Leaves: c.Leaves, Chained: c.Chained, Joins: c.Joins, Races: c.Races, Quick: c.Quick, Checked: c.Checked, Single: c.Single, Tie: c.Tie,
 			})
 		}
 	}
