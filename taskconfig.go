@@ -74,6 +74,21 @@ func WholeFile(id string) string {
 // RootVariable, in the env of a task with a bundle, says what the copy of that is to be called. It is no field: older workers would refuse that.
 const RootVariable = "MESH_TEST_ROOT"
 
+// HomeVariable, in the env of a chunk, is the path that its bundle has where the suite was submitted.
+const HomeVariable = "MESH_TEST_HOME"
+
+// SearchVariable is before the name of one of [SearchPaths] in the env of a task, as in MESH_TEST_PATH=bin:... That lists directories
+// of the bundle, and SearchRest for those that the worker has.
+const (
+	SearchVariable = "MESH_TEST_"
+	SearchRest     = "..."
+)
+
+// SearchPaths are the variables that list where programs and libraries are looked for.
+func SearchPaths() []string {
+	return []string{"PATH", "LD_LIBRARY_PATH", "LIBRARY_PATH", "CPATH", "PKG_CONFIG_PATH", "NODE_PATH", "PERL5LIB", "RUBYLIB"}
+}
+
 // OthersVariable, in the env of a task with Go tests, says that another worker has collected the suite: that one builds the packages without
 // tests, and gets back the tests that are not here. Of a command it says that another worker is to try one that cannot start here.
 const OthersVariable = "MESH_TEST_OTHERS"

@@ -16,6 +16,8 @@ func (t *Test) runChunk(ctx context.Context, a worker.Attempt) labmesh.Outcome {
 	if refused != nil {
 		return fault(refused)
 	}
+	a, conf = fromHome(a, conf)
+	t.launcher.refreshIndex(ctx, a)
 	o, err := suite.Run(ctx, chunkMachine{t.launcher, t, t.python.of(a)}, a, conf)
 	if err != nil {
 		return fault(err)

@@ -142,7 +142,7 @@ func environment(base []string, a worker.Attempt, more []string, over map[string
 	for name, value := range a.Secrets {
 		set(name + "=" + value)
 	}
-	return append(installed(a, env),
+	return append(searched(a, installed(a, env)),
 		"LABMESH_TASK_ID="+string(a.Task.ID),
 		"LABMESH_ATTEMPT="+strconv.Itoa(a.Number),
 		"LABMESH_WORKER_ID="+string(a.Worker))

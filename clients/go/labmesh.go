@@ -226,6 +226,7 @@ const (
 	FlagTruncated       = now.FlagTruncated
 	FlagUnstable        = now.FlagUnstable
 	GraceMax            = now.GraceMax
+	HomeVariable        = now.HomeVariable
 	InfraRetriesMax     = now.InfraRetriesMax
 	Internal            = now.Internal
 	Invalid             = now.Invalid
@@ -276,6 +277,8 @@ const (
 	ScheduleSet         = now.ScheduleSet
 	SchedulesMax        = now.SchedulesMax
 	SealKeyMade         = now.SealKeyMade
+	SearchRest          = now.SearchRest
+	SearchVariable      = now.SearchVariable
 	SecretBytesHidden   = now.SecretBytesHidden
 	SecretBytesMax      = now.SecretBytesMax
 	SecretDropped       = now.SecretDropped
@@ -357,6 +360,7 @@ var (
 	Refuse         = now.Refuse
 	RefuseField    = now.RefuseField
 	Sandboxes      = now.Sandboxes
+	SearchPaths    = now.SearchPaths
 	Signals        = now.Signals
 	WholeFile      = now.WholeFile
 )
