@@ -13,6 +13,7 @@ import (
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/client"
+	"github.com/labmesh/labmesh/cmd/labmesh/detect"
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
 
@@ -111,7 +112,7 @@ func missingWords(texts []string) (words []string) {
 // missing are lines for people about those of the words that are paths or modules
 // here, and were not where the program looked.
 func (s *shipping) missing(cwd string, words []string) (lines []string) {
-	byName := map[string][]string{}
+	byName, module := map[string][]string{}, detect.ModuleIn(s.root)
 	for _, p := range s.leftOut {
 		p = strings.TrimSuffix(p, "/")
 		byName[path.Base(p)] = append(byName[path.Base(p)], p)
@@ -137,6 +138,9 @@ func (s *shipping) missing(cwd string, words []string) (lines []string) {
 		if !strings.Contains(word, "/") && strings.Contains(strings.Trim(word, "."), ".") {
 			forms = append(forms, strings.ReplaceAll(word, ".", "/")) // a module of Python
 		}
+		if dir, is := strings.CutPrefix(word, module+"/"); is && module != "" {
+			forms = append(forms, dir) // a package of Go
+		}
 		for _, p := range byName["node_modules"] {
 			if present(s.root, path.Join(p, word)) != "" {
 				add(s.bring(p)) // one package needs others
@@ -145,6 +149,8 @@ func (s *shipping) missing(cwd string, words []string) (lines []string) {
 		for _, form := range forms {
 			if name := s.leftHere(byName, form); name != "" {
 				add(s.bring(name))
+			} else if dir := s.unsentDir(form); dir != "" {
+				add(s.bring(dir))
 			} else {
 				add(s.below(cwd, form))
 			}
@@ -159,6 +165,9 @@ func (s *shipping) bring(name string) string {
 		if name == p || strings.HasPrefix(name, p+"/") {
 			return printable(p) + " is here and could not be sent: " + printable(why.Error())
 		}
+	}
+	if within(name, []string{".git"}) {
+		name = ".git" // it goes whole or not at all
 	}
 	return printable(name) + " is here and was not sent: --include " + printable(shellWord(name))
 }
@@ -181,6 +190,24 @@ func (s *shipping) leftHere(byName map[string][]string, looked string) string {
 		}
 		if looked[0] != '/' {
 			break
+		}
+	}
+	return ""
+}
+
+// unsentDir is a directory here of which nothing was sent, and that a program looked for, or was to make a file in; else "".
+func (s *shipping) unsentDir(looked string) string {
+	for _, dir := range []string{looked, path.Dir(looked)} {
+		if dir == "." || !filepath.IsLocal(dir) {
+			continue
+		}
+		entries, err := os.ReadDir(filepath.Join(s.root, dir))
+		switch sent := func(e os.DirEntry) bool { return !within(path.Join(dir, e.Name()), s.leftOut) }; {
+		case err != nil:
+		case within(dir, s.leftOut):
+			return dir
+		case len(entries) > 0 && !slices.ContainsFunc(entries, sent):
+			return dir + "/*"
 		}
 	}
 	return ""

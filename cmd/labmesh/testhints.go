@@ -20,7 +20,7 @@ const (
 var (
 	noModule = regexp.MustCompile(`No module named '(\w+)([\w.]*)`)
 	noFile   = regexp.MustCompile(`\b(FileNotFoundError|TemplateNotFound|TemplateDoesNotExist|could not collect)\b`)
-	gitSaid  = regexp.MustCompile(`\bgit\b.*(exit status|exit code|returncode=) ?128`) // as where there is no repository
+	gitSaid  = regexp.MustCompile(`\bgit\b.*(exit status|exit code|returncode=) ?128|fatal: (bad object|unable to read [0-9a-f]{40})`) // as where there is no repository, or its outline
 )
 
 // hinter says what would have helped a failure, each thing once.
@@ -45,10 +45,14 @@ func (h *hinter) of(message string) (lines []string) {
 		return nil
 	}
 	words := missingWords([]string{message})
-	if gitSaid.MatchString(message) {
+	nobody := strings.Contains(message, "git config --global user.email")
+	if gitSaid.MatchString(message) && !nobody {
 		words = append(words, ".git")
 	}
 	all := h.ship.missing(h.here, words)
+	if nobody {
+		all = append(all, "git knows no user on that worker: set user.name and user.email there, by git config --system")
+	}
 	for _, m := range noModule.FindAllStringSubmatch(message, -1) {
 		if dir := holds(h.ship.root, m[1]); dir != "" && len(all) == 0 && present(h.ship.root, filepath.Join(dir, m[1], strings.ReplaceAll(m[2], ".", "/"))) != "" {
 			all = append(all, m[1]+" is in "+printable(dir)+", where Python did not look there: --env PYTHONPATH="+printable(shellWord(dir)))

@@ -46,6 +46,9 @@ func (r *testRun) report(rep *suiterun.Report, ok bool, files []brought, covered
 	if len(p.Ship) > 0 && missesFiles(rep) {
 		fmt.Fprintf(&page, "Only %s went to the workers, as this is no git work tree: `--bundle .` takes all of this directory along.\n", shorten(strings.Join(p.Sent(), ", "), 3*cellCharsMax))
 	}
+	for _, line := range r.here.skips(rep.Results) {
+		page.advise(line)
+	}
 	page.names("flaky: it passed after it had failed", func(r *suite.Result) bool { return r.Flaky })
 	page.names("in quarantine, not counted", func(r *suite.Result) bool { return r.Verdict.Bad() && r.Case.Quarantined })
 	page.slowest(f.durations)
@@ -117,10 +120,12 @@ func (p *page) details(faults []suite.Fault) {
 	}
 }
 
+func (p *page) advise(text string) { p.line(p.a.paint(p.a.out, yellow, "hint: ") + text) }
+
 // hint says below a failure what would help.
 func (p *page) hint(message string) {
 	for _, line := range p.hints.of(message) {
-		p.line(p.a.paint(p.a.out, yellow, "hint: ") + line)
+		p.advise(line)
 	}
 }
 
@@ -134,14 +139,14 @@ func (p *page) parted() {
 	if p.rep.Framework == suiterun.Go {
 		others, file = "processes", "package"
 	}
-	p.line(p.a.paint(p.a.out, yellow, "hint: ") + "other " + others + " ran tests that are before " + printable(r.Case.ID) + " in its " + file + ". If it needs them: --together file")
+	p.advise("other " + others + " ran tests that are before " + printable(r.Case.ID) + " in its " + file + ". If it needs them: --together file")
 }
 
 // crowded says what helps where tests seem to have got in one another's way.
 func (p *page) crowded(faults []suite.Fault) {
 	for _, f := range faults {
 		if what := contested(f.Reason, f.Cases[0].Last().Message); what != "" && len(p.rep.Ran) > 1 {
-			p.line(p.a.paint(p.a.out, yellow, "hint: ") + "if tests that run at the same time share " + printable(what) + ": --exclusive runs one at a time on each worker, --shards 1 on all together")
+			p.advise("if tests that run at the same time share " + printable(what) + ": --exclusive runs one at a time on each worker, --shards 1 on all together")
 			return
 		}
 	}
@@ -151,7 +156,7 @@ func (p *page) crowded(faults []suite.Fault) {
 func (p *page) undiscovered(plan *testPlan, faults []suite.Fault) {
 	for _, f := range faults {
 		if dir := plan.Undiscovered(f.Cases[0].Case.File); dir != "" {
-			p.line(p.a.paint(p.a.out, yellow, "hint: ") + printable(dir) + " is no package, so python -m unittest does not look into it. To leave such directories out: -- discover")
+			p.advise(printable(dir) + " is no package, so python -m unittest does not look into it. To leave such directories out: -- discover")
 			return
 		}
 	}

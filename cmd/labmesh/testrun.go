@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
+	"path/filepath"
 	"slices"
 	"sync"
 
@@ -26,6 +26,7 @@ type testRun struct {
 	listed *suite.Quarantine // nil where only a part of the suite is run, or its ids may be hidden
 
 	stays func(variable string) bool // whether it is set here and was not sent; nil for a suite that is only followed
+	here  equipment
 }
 
 // run takes the files to the mesh, runs the suite and reports.
@@ -39,11 +40,11 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	var asking sync.WaitGroup
 	asking.Go(func() { project = p.Project(ctx) }) // it starts an interpreter
 	asking.Go(func() { commit = withRepository(gitLabels(p.Root), p.Root) })
-	var read []detect.Variable
-	asking.Go(func() { read = p.Reads(func(name string) bool { return a.getenv(name) != "" }) })
+	uses := p.Uses()
 	var built []string
 	id, stats, err := f.ship.send(ctx, a, c, p.Root, client.BundleOptions{
 		Paths: p.Ship, Beside: p.Beside, Rules: p.Asked, Built: p.Built, TookBuilt: func(name string) { built = append(built, name) },
+		Outline: r.outline(uses.Git),
 	})
 	asking.Wait()
 	if err != nil {
@@ -52,16 +53,21 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	p.Ship = f.ship.paths // with what is to be installed
 	if _, told := cfg.Task.Env["PYTHONPATH"]; told {
 		project.Sources, project.Built = nil, nil
+	} else {
+		r.notePythonPath()
 	}
 	a.note("labmesh: suite %s: %s, %s of %s, %s sent%s", cfg.ID, cfg.Framework, english.Plural(stats.Files, "file", "files"), p.Root, bytesText(stats.SentBytes), findThere(&cfg.Task, project.Sources))
+	homeThere(&cfg, p.Root)
+	r.searchThere(&cfg.Task)
 	r.activateThere(ctx, &cfg.Task)
 	nameThere(&cfg.Task, p.Root)
 	installThere(a, &cfg.Task, project.Installed)
 	for _, name := range project.Built {
 		a.note("labmesh: %s is installed here with compiled modules, so each worker tests what it has installed; --env PYTHONPATH=DIR takes the sources", printable(name))
 	}
+	r.here = equipment{filepath.SplitList(a.getenv("PATH")), project.Packages}
 	r.stays = func(name string) bool { return staysHere(a, &cfg.Task, name) }
-	r.noteDifferences(built, read)
+	r.noteDifferences(built, uses)
 	cfg.Mesh, cfg.Task.Bundle, cfg.Task.Labels = c, id, withCommit(cfg.Task.Labels, commit)
 	if !f.collectOnly {
 		if taken, err := r.handOver(ctx, &cfg); taken || err != nil {
@@ -79,37 +85,6 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 		return listVerdict(rep, *p)
 	}
 	return r.conclude(ctx, rep, err)
-}
-
-// noteDifferences says what the tests will find otherwise than here: a suite could pass that fails here. Built went along though ignored.
-func (r *testRun) noteDifferences(built []string, read []detect.Variable) {
-	a, p := r.a, &r.p
-	read = slices.DeleteFunc(read, func(v detect.Variable) bool { return !r.stays(v.Name) })
-	for _, v := range read[:min(len(read), missingShown)] {
-		a.note("labmesh: %s reads a variable: %s", printable(v.File), bringVariable(v.Name))
-	}
-	tests := p.TestsAmong(r.f.ship.leftOut, missingShown)
-	for _, name := range tests {
-		a.note("labmesh: not all tests run as they do here: %s", r.f.ship.bring(name))
-	}
-	if name := p.DataAmong(r.f.ship.leftOut); name != "" && len(tests) == 0 {
-		a.note("labmesh: tests that are made from files may be missing: %s", r.f.ship.bring(name))
-	}
-	if at := slices.IndexFunc(built, func(name string) bool { return path.Ext(name) == ".so" }); at >= 0 {
-		a.note("labmesh: %s and the like go along as they were compiled here: a worker with another Python or processor cannot import them", printable(built[at]))
-	}
-	if name := p.Unsent(); name != "" && p.Framework != suiterun.Go {
-		a.note("labmesh: this is no git work tree, so %s and the like stay here, with tests that are made from them: --bundle %s sends all", printable(name), printable(shellWord(p.Root)))
-	}
-	if name := p.ConfigAbove(); name != "" {
-		a.note("labmesh: not all tests run as they do here: %s sets pytest up, and is above what is sent: --bundle names a directory that holds both", name)
-	}
-	if p.Framework == suiterun.Unittest && r.f.framework == "" && a.getenv(addedOptions) != "" {
-		a.note("labmesh: %s is set here, and unittest does not read it: --framework pytest does", addedOptions)
-	}
-	if p.Framework == suiterun.Command {
-		r.noteCommand()
-	}
 }
 
 // conclude brings what a suite has left, reports it, and says how `labmesh test` ends. err is why there is no more to tell, if anything.

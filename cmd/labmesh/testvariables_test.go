@@ -31,8 +31,10 @@ func TestVariablesThatStayHereAreNamed(t *testing.T) {
 		"tests/helper.py": `os.environ["DATA"] == os.environ["KEPT"] + os.getenv("SLOW") + os.getenv("TMPDIR")`,
 	})}
 	var got []string
-	for _, v := range p.Reads(stays) {
-		got = append(got, v.Name+" "+v.File)
+	for _, v := range p.Uses().Variables {
+		if stays(v.Name) {
+			got = append(got, v.Name+" "+v.File)
+		}
 	}
 	if want := []string{"JS a.test.js", "GO a_test.go", "SLOW conftest.py", "DATA tests/helper.py"}; !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)

@@ -177,6 +177,11 @@ func isEnvironment(dir string) bool {
 	return holds(filepath.Join(dir, "pyvenv.cfg"), "") || isDir(filepath.Join(dir, "conda-meta"))
 }
 
+// InEnvironment reports whether a path below root lies in such a directory.
+func InEnvironment(root, below string) bool {
+	return below != "." && (isEnvironment(filepath.Join(root, below)) || InEnvironment(root, filepath.Dir(below)))
+}
+
 func isFile(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && info.Mode().IsRegular()

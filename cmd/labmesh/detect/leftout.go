@@ -17,10 +17,18 @@ var (
 	goSkips     = regexp.MustCompile(`(^|/)([._][^/]+|testdata|vendor|node_modules)/`)
 )
 
-// TestsAmong finds, among paths that do not go to the workers, the first most that the framework would run here: test
-// files, a conftest.py, and directories that hold such. Without them a suite can pass that fails here. The paths count
-// from the root, and those of directories end in a slash.
-func (p *Suite) TestsAmong(leftOut []string, most int) (tests []string) {
+// LeftOut is a suite with the paths that do not go to the workers. They count from the root, and those of directories end in a slash.
+type LeftOut struct {
+	*Suite
+	names []string
+}
+
+// Without is the suite with such paths.
+func (p *Suite) Without(names []string) LeftOut { return LeftOut{p, names} }
+
+// Tests finds the first most that the framework would run here: test
+// files, a conftest.py, and directories that hold such. Without them a suite can pass that fails here.
+func (p LeftOut) Tests(most int) (tests []string) {
 	isTest, skips, project := isPythonTest, pythonSkips, "pyvenv.cfg"
 	switch p.Framework {
 	case suiterun.Command:
@@ -39,7 +47,7 @@ func (p *Suite) TestsAmong(leftOut []string, most int) (tests []string) {
 		}
 		return false
 	}
-	for _, name := range leftOut {
+	for _, name := range p.names {
 		if len(tests) == most || skips.MatchString(name) || !slices.ContainsFunc(p.Paths, func(asked string) bool { return reaches(asked, name) }) {
 			continue
 		}
@@ -56,13 +64,13 @@ var (
 	leftOver   = regexp.MustCompile(`(^|/)(\.[^/]+|__pycache__|node_modules|[^/]*\.egg-info|htmlcov)(/|$)|(\.(py[co]|so|o|log|out|test|prof|swp|orig|bak|tmp)|~)$`)
 )
 
-// DataAmong finds, among paths that do not go to the workers, the first that may be data of the tests; "" where there is none.
+// Data finds the first that may be data of the tests; "" where there is none.
 // Tests that are made from each file in a directory do not fail without: they are not there.
-func (p *Suite) DataAmong(leftOut []string) string {
+func (p LeftOut) Data() string {
 	if p.Framework == suiterun.Command {
 		return ""
 	}
-	for _, name := range leftOut {
+	for _, name := range p.names {
 		if !amongTests.MatchString(name) || leftOver.MatchString(name) || !slices.ContainsFunc(p.Paths, func(asked string) bool { return beside(asked, name) }) {
 			continue
 		}

@@ -28,7 +28,7 @@ func TestTestsThatStayHereAreFound(t *testing.T) {
 		{suiterun.Command, ".", ""},
 	} {
 		p := Suite{Framework: c.framework, Root: root, Paths: []string{c.path}}
-		if got := strings.Join(p.TestsAmong(leftOut, 4), " "); got != c.want {
+		if got := strings.Join(p.Without(leftOut).Tests(4), " "); got != c.want {
 			t.Errorf("%s %s: %q, want %q", c.framework, c.path, got, c.want)
 		}
 	}
@@ -55,7 +55,7 @@ func TestDataThatStaysHereIsFound(t *testing.T) {
 		{suiterun.Command, ".", "tests/cases/", false},
 	} {
 		p := Suite{Framework: c.framework, Root: root, Paths: []string{c.path}}
-		if got := p.DataAmong(append(slices.Clone(leftOver), c.name)); c.found && got != c.name || !c.found && got != "" {
+		if got := p.Without(append(slices.Clone(leftOver), c.name)).Data(); c.found && got != c.name || !c.found && got != "" {
 			t.Errorf("%s %s without %s: %q", c.framework, c.path, c.name, got)
 		}
 	}

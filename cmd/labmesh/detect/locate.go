@@ -76,6 +76,14 @@ func workspace(module string) (root string, ship []string) {
 	return root, ship
 }
 
+// WorkspaceAbove is the directory of a go.work that counts here and lies above what goes to the workers; "" where there is none.
+func (p *Suite) WorkspaceAbove() string {
+	if root, _ := workspaceUses(p.Root); p.Framework == suiterun.Go && root != p.Root {
+		return root
+	}
+	return ""
+}
+
 // workspaceUses is the directory of the go.work that counts in a directory, and the modules that it has within its own; "" where none counts.
 func workspaceUses(at string) (root string, dirs []string) {
 	root = Above(at, "go.work")
@@ -98,7 +106,7 @@ func workspaceUses(at string) (root string, dirs []string) {
 func modulesBelow(at, prefix string) (found []string) {
 	root, dirs := workspaceUses(at)
 	for _, dir := range dirs {
-		if dir = filepath.Join(root, dir); strings.HasPrefix(moduleIn(dir), prefix) {
+		if dir = filepath.Join(root, dir); strings.HasPrefix(ModuleIn(dir), prefix) {
 			found = append(found, dir)
 		}
 	}
@@ -127,8 +135,8 @@ func (p *Suite) inside(targets []target, what string) error {
 	return nil
 }
 
-// moduleIn is the path of the Go module that begins in dir, "" where none does.
-func moduleIn(dir string) string {
+// ModuleIn is the path of the Go module that begins in dir, "" where none does.
+func ModuleIn(dir string) string {
 	return modfile.ModulePath(head(filepath.Join(dir, "go.mod")))
 }
 
@@ -139,7 +147,7 @@ func packageDir(imported string) string {
 		return ""
 	}
 	root := Above(here, "go.mod")
-	module := moduleIn(root)
+	module := ModuleIn(root)
 	if module == "" {
 		return ""
 	}
@@ -156,7 +164,7 @@ func (p *Suite) Imports() func(dir string) string {
 	module := func(dir string) string {
 		name, known := modules[dir]
 		if !known {
-			name = moduleIn(filepath.Join(p.Root, filepath.FromSlash(dir)))
+			name = ModuleIn(filepath.Join(p.Root, filepath.FromSlash(dir)))
 			modules[dir] = name
 		}
 		return name

@@ -75,6 +75,8 @@ type Project struct {
 	Built []string
 	// Installed is empty where anything is Built: then that of the workers counts.
 	Installed Installed
+	// Packages are the directories of all that is installed here.
+	Packages []string
 }
 
 // Project asks the interpreter here, and reads the files of the project.
@@ -117,7 +119,7 @@ func (p *Suite) Project(ctx context.Context) Project {
 	if len(built) > 0 {
 		added = Installed{}
 	}
-	return Project{dirs, built, added}
+	return Project{dirs, built, added, installed}
 }
 
 // builtElsewhere is a package of dir that has compiled modules where it is installed, and none in dir; "" where there is none.

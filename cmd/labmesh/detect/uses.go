@@ -23,7 +23,11 @@ var (
 	testFile = regexp.MustCompile(`^test_.*\.py$|_test\.(py|go)$`)
 	readsEnv = regexp.MustCompile(`(?:(?:environ\.get|[gG]etenv|LookupEnv|env::var|ENV\.fetch)\(|(?:environ|env|ENV)\[)\s*["'](\w+)["'](\]\s*=[^=])?` +
 		`|process\.env\.(\w+)(\s*=[^=])?|["'](\w+)["']() (?:not )?in (?:os\.)?environ`) // each name, and what sets it
+	// ofDesk are variables that many programs read, and that hardly shape a test which does not.
+	ofDesk = regexp.MustCompile(`^(EDITOR|VISUAL|PAGER|LESS|BROWSER|(WAYLAND_)?DISPLAY|COLORTERM|LS_COLORS|TMUX|(TERM|CONDA|DBUS|GITHUB|CI)_.*|_)$`)
 
+	// pathConstant is a line that gives a path a name.
+	pathConstant = regexp.MustCompile(`^(?:const |var )?\w+ = ["']([\w.+@-]+/[\w.*/+@-]*)["']`)
 	// pathText is a string without blanks, or several that are joined as the parts of a path.
 	pathText  = regexp.MustCompile(`["'][\w.*/+@-]+["'](?:\)?(?: ?/ ?|, )["'][\w.*/+@-]+["'])*`)
 	pathJoint = regexp.MustCompile(`["'][^"']+["']`)
@@ -106,15 +110,6 @@ func (p *Suite) files() iter.Seq[string] {
 }
 
 func (r *reader) test(file string, text []byte) {
-	for line := range linesWith(text, "env", "Env", "ENV") {
-		for _, m := range readsEnv.FindAllStringSubmatch(line, -1) {
-			for i := 1; i < len(m); i += 2 {
-				if m[i] != "" && m[i+1] == "" && r.first("$"+m[i]) {
-					r.Variables = append(r.Variables, Use{m[i], file})
-				}
-			}
-		}
-	}
 	for line := range linesWith(text, pathSigns...) {
 		if !strings.ContainsAny(line, `"'`) || slices.ContainsFunc(ownSigns, func(sign string) bool { return strings.Contains(line, sign) }) {
 			continue
@@ -123,11 +118,28 @@ func (r *reader) test(file string, text []byte) {
 			r.parts(file, pathJoint.Split(text[1:len(text)-1], -1))
 		}
 	}
+	for line := range bytes.Lines(text) {
+		if line[0] <= ' ' || bytes.IndexByte(line, '/') < 0 {
+			continue // the expression is much slower
+		}
+		if m := pathConstant.FindSubmatch(line); m != nil {
+			r.look(file, string(m[1]))
+		}
+	}
 	r.source(file, text)
 }
 
 // source reads a file that tests may run.
 func (r *reader) source(file string, text []byte) {
+	for line := range linesWith(text, "env", "Env", "ENV") {
+		for _, m := range readsEnv.FindAllStringSubmatch(line, -1) {
+			for i := 1; i < len(m); i += 2 {
+				if m[i] != "" && m[i+1] == "" && (ofTests.MatchString(file) || !ofDesk.MatchString(m[i])) && r.first("$"+m[i]) {
+					r.Variables = append(r.Variables, Use{m[i], file})
+				}
+			}
+		}
+	}
 	if bytes.Contains(text, []byte("load_dotenv(")) || bytes.Contains(text, []byte("godotenv.Load(")) {
 		r.look(file, ".env")
 	}

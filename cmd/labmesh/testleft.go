@@ -1,0 +1,92 @@
+package main
+
+import (
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/labmesh/labmesh/cmd/labmesh/detect"
+	suiterun "github.com/labmesh/labmesh/suite/run"
+)
+
+// leftShown is how many paths that stay here are named for each reason.
+const leftShown = 3
+
+// noteDifferences says what the tests will find otherwise than here: a suite could pass that fails here. Built went along though ignored.
+func (r *testRun) noteDifferences(built []string, uses detect.Uses) {
+	a, p := r.a, &r.p
+	read := slices.DeleteFunc(uses.Variables, func(v detect.Use) bool { return !r.stays(v.Name) })
+	for _, v := range read[:min(len(read), missingShown)] {
+		a.note("labmesh: %s reads a variable: %s", printable(v.File), bringVariable(v.Name))
+	}
+	r.noteLeftOut(uses.Paths)
+	if at := slices.IndexFunc(built, func(name string) bool { return path.Ext(name) == ".so" }); at >= 0 {
+		a.note("labmesh: %s and the like go along as they were compiled here: a worker with another Python or processor cannot import them", printable(built[at]))
+	}
+	if name := p.Unsent(); name != "" && p.Framework != suiterun.Go {
+		a.note("labmesh: this is no git work tree, so %s and the like stay here, with tests that are made from them: --bundle %s sends all", printable(name), printable(shellWord(p.Root)))
+	}
+	if name := p.ConfigAbove(); name != "" {
+		a.note("labmesh: not all tests run as they do here: %s sets pytest up, and is above what is sent: --bundle names a directory that holds both", name)
+	}
+	if dir := p.WorkspaceAbove(); dir != "" {
+		a.note("labmesh: go.work is above what is sent, so workers take its other modules as go.mod names them: --bundle %s sends all", printable(shellWord(dir)))
+	}
+	if p.Framework == suiterun.Unittest && r.f.framework == "" && a.getenv(addedOptions) != "" {
+		a.note("labmesh: %s is set here, and unittest does not read it: --framework pytest does", addedOptions)
+	}
+	if p.Framework == suiterun.Command {
+		r.noteCommand()
+	}
+}
+
+// noteLeftOut names files that stay here, and that the tests or their framework would read.
+func (r *testRun) noteLeftOut(named []detect.Use) {
+	left, ship := r.p.Without(r.f.ship.leftOut), &r.f.ship
+	var said []string
+	say := func(why, name string) {
+		if within(name, said) {
+			return
+		}
+		said = append(said, name)
+		if filepath.IsLocal(name) {
+			r.a.note("labmesh: %s: %s", why, ship.bring(name))
+		} else if line := ship.outside(newHinter(ship, nil).here, name); line != "" {
+			r.a.note("labmesh: %s: %s", why, line)
+		}
+	}
+	tests := left.Tests(missingShown)
+	for _, name := range tests {
+		say("not all tests run as they do here", name)
+	}
+	if name := left.Data(); name != "" && len(tests) == 0 {
+		say("tests that are made from files may be missing", name)
+	}
+	read, missed := left.Read(), left.Missed(named)
+	for _, name := range read[:min(len(read), leftShown)] {
+		say("tests may end otherwise than here", name)
+	}
+	for _, use := range missed[:min(len(missed), leftShown)] {
+		say(printable(use.File)+" looks for files", use.Name)
+	}
+}
+
+// within reports whether a path is one of some, or lies below one.
+func within(name string, some []string) bool {
+	return slices.ContainsFunc(some, func(other string) bool { return strings.HasPrefix(name+"/", path.Clean(other)+"/") })
+}
+
+// outline has the repository go along where a file asks for it, and says so; nil where none does.
+func (r *testRun) outline(file string) func(error) {
+	if file == "" {
+		return nil
+	}
+	return func(failed error) {
+		if failed != nil {
+			r.a.note("labmesh: %s asks git, and the repository stays here: %s; --include .git sends it", printable(file), printable(failed.Error()))
+			return
+		}
+		r.a.note("labmesh: %s asks git, so commits and tags go along, without older versions of files; --exclude .git keeps them here", printable(file))
+	}
+}

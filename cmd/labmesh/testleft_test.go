@@ -1,0 +1,120 @@
+package main
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/cmd/labmesh/detect"
+	"github.com/labmesh/labmesh/internal/must"
+	"github.com/labmesh/labmesh/suite"
+	suiterun "github.com/labmesh/labmesh/suite/run"
+)
+
+// runOf is a run of all tests in a directory, and what it says. The variables may name that as $ROOT.
+func runOf(root string, framework suiterun.Framework, env map[string]string, leftOut ...string) (*testRun, *strings.Builder) {
+	var notes strings.Builder
+	a := newApp(strings.NewReader(""), io.Discard, &notes, func(name string) (string, bool) {
+		return strings.ReplaceAll(env[name], "$ROOT", root), env[name] != ""
+	})
+	r := &testRun{a: a, f: &testFlags{}, p: testPlan{Suite: detect.Suite{Root: root, Framework: framework, Paths: []string{"."}}}}
+	r.f.ship, r.stays = shipping{root: root, leftOut: leftOut}, func(name string) bool { return env[name] != "" }
+	return r, &notes
+}
+
+func TestWhatTestsWouldMissIsNamedBeforeTheyRun(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ file, text, there, leftOut, want string }{
+		{"t/test_a.py", `skipif(not (ROOT / "build" / "prog").exists())`, "build/prog", "build/", "--include build/prog"},
+		{"t/test_a.py", `DATA = "data/a.csv"`, "data/a.csv", "data/", "--include data/a.csv"},
+		{"t/test_a.py", `glob.glob("data/*.csv")`, "data/a.csv", "data/a.csv", "--include data/a.csv"},
+		{"t/test_a.py", `os.listdir("data")`, "data/a.csv", "data/a.csv", "--include data/a.csv"},
+		{"test_a.py", `glob.glob("../data/*.csv")`, "../data/a.csv", "", "--bundle"},
+		{"conftest.py", "load_dotenv()", ".env", ".env", "--include .env"},
+		{"test_a.py", "", "pytest.ini", "pytest.ini", "--include pytest.ini"},
+		{"p/__init__.py", "", "p/local.py", "p/local.py", "--include p/local.py"},
+		{"p/__init__.py", "os.getenv('BACKEND'), os.getenv('EDITOR')", "x", "", "--env BACKEND"},
+		{"a.go", "", "go.work", "go.work", "--include go.work"},
+		{"a.go", "", "../go.work", "", "go.work is above"},
+		{"a.go", "", "vendor/modules.txt", "vendor/", "--include vendor/"},
+		{"a.go", "", "a_gen.go", "a_gen.go", "--include a_gen.go"},
+		{"p/a.go", "//go:embed all:dist", "p/dist/a.js", "p/dist/a.js", "--include p/dist/a.js"},
+		{"test_a.py", `(tmp_path / "build").exists(); x = {"build": 1}`, "build/prog", "build/", ""},
+		{"test_a.py", `open("out.txt", "w")`, "out.txt", "out.txt", ""},
+		{"test_a.py", `Path("venv")`, "venv/pyvenv.cfg", "venv/", ""},
+		{"test_a.py", `open("data/a.csv")`, "data/a.csv", "scratch.py", ""},
+	} {
+		framework := suiterun.Pytest
+		if filepath.Ext(c.file) == ".go" {
+			framework = suiterun.Go
+		}
+		root := filepath.Join(tree(t, map[string]string{"r/" + c.file: c.text, "r/" + c.there: ""}), "r")
+		r, notes := runOf(root, framework, map[string]string{"BACKEND": "x", "EDITOR": "vi"}, strings.Fields(c.leftOut)...)
+		r.noteDifferences(nil, r.p.Uses())
+		if got := notes.String(); !strings.Contains(got, c.want) || strings.Count(got, "\n") != min(len(c.want), 1) {
+			t.Errorf("%+v: %q", c, got)
+		}
+	}
+}
+
+func TestOnlyWhatTheChosenTestsMayRunAsksGit(t *testing.T) {
+	t.Parallel()
+	root := tree(t, map[string]string{"test_a.py": "", "test_b.py": `subprocess.run(["sh", "lint.sh"])`, "lint.sh": "git ls-files", "setup.py": `run("git describe")`})
+	for path, want := range map[string]string{"test_a.py": "", ".": "lint.sh"} {
+		if p := (detect.Suite{Root: root, Framework: suiterun.Pytest, Paths: []string{path}}); p.Uses().Git != want {
+			t.Errorf("%s: %+v", path, p.Uses())
+		}
+	}
+}
+
+func TestSearchPathsInTheProjectGoAlong(t *testing.T) {
+	t.Parallel()
+	root := tree(t, map[string]string{"bin/a": "", "last/a": "", "build/a": "", "venv/pyvenv.cfg": "", "venv/bin/a": ""})
+	r, notes := runOf(root, suiterun.Pytest, map[string]string{
+		"PATH": "$ROOT/venv/bin:/opt:$ROOT/bin:$ROOT/gone:/usr/bin:/bin:$ROOT/last", "LD_LIBRARY_PATH": "$ROOT/build", "CPATH": "$ROOT", "PYTHONPATH": "$ROOT/bin:$ROOT/..",
+	}, "build/", "venv/")
+	task := labmesh.Spec{Env: map[string]string{"CPATH": "/own"}}
+	r.searchThere(&task)
+	r.notePythonPath()
+	if got := notes.String(); len(task.Env) != 2 || task.Env["MESH_TEST_PATH"] != "bin:...:last" ||
+		!strings.Contains(got, "--include build\n") || !strings.Contains(got, "/.., which is not sent") || strings.Contains(got, "venv") {
+		t.Errorf("%q\n%s", task.Env, got)
+	}
+}
+
+func TestASkipForWhatThisMachineHasGetsAHint(t *testing.T) {
+	t.Parallel()
+	root := tree(t, map[string]string{"bin/dot": "", "bin/file": "", "site/torch/__init__.py": ""})
+	must.Do(t, os.Chmod(root+"/bin/dot", 0o700))
+	must.Do(t, os.Chmod(root+"/bin/file", 0o700))
+	for why, want := range map[string]string{
+		"could not import 'torch': No module named 'torch'": "--requirements", "requires torch": "--requirements",
+		`exec: "dot": executable file not found in $PATH`: "PATH", "`dot` binary is not installed": "PATH",
+		"No module named 'jax'": "", "requires torch 3 or later": "", "file not found": "", "No module named 'torch.xla'": "",
+	} {
+		skipped := suite.Result{Verdict: labmesh.TestSkipped, Runs: []suite.Run{{TestCase: labmesh.TestCase{Message: why}}}}
+		got := equipment{[]string{root + "/bin"}, []string{root + "/site"}}.skips([]suite.Result{skipped, skipped})
+		if len(got) != min(len(want), 1) || !strings.Contains(strings.Join(got, ""), want) {
+			t.Errorf("%s: %q", why, got)
+		}
+	}
+}
+
+func TestHintsNameAFlagThatHelps(t *testing.T) {
+	t.Parallel()
+	root := tree(t, map[string]string{"go.mod": "module ex.org/m\n", "gen/a.go": "", "logs/a.log": "", ".git/objects/a": ""})
+	for message, want := range map[string]string{
+		"no required module provides package ex.org/m/gen; to add it:":                     "--include gen",
+		"No such file or directory: 'logs/b.log'":                                          "--include 'logs/*'",
+		"No such file or directory: '.git/objects'":                                        "--include .git",
+		"'git commit' returned non-zero exit status 128.\n git config --global user.email": "git config --system",
+	} {
+		h := hinter{ship: &shipping{root: root, leftOut: []string{"gen/", "logs/a.log", ".git/"}}, here: root}
+		if got := h.of(message); len(got) != 1 || !strings.HasSuffix(got[0], want) {
+			t.Errorf("%s: %q", message, got)
+		}
+	}
+}

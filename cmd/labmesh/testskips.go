@@ -1,0 +1,64 @@
+package main
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/suite"
+)
+
+// skippedFor has what a test lacks, in the usual words for skipping it.
+var skippedFor = regexp.MustCompile(`(?im)No module named '(\w+)'|"([\w.+-]+)": executable file not found|` +
+	`\b(\w[\w.+-]+)["'` + "`" + `]?(?: (?:binary|command|executable|module|package))?(?: is)? (?:not (?:found|installed|available|[io]n (?:the )?\$?PATH)|required|missing)\b|` +
+	`\b(?:requires|needs|no|missing) ["'` + "`" + `]?(\w[\w+-]+)["'` + "`" + `]?(?: installed| found| available)?\.?$`)
+
+// plainWords are programs or modules too, and mostly mean something else.
+var plainWords = strings.Fields("file test tests data time link users login top locale install display service env dir tty id host size which")
+
+// equipment tells what this machine has.
+type equipment struct {
+	programs []string // the directories of its PATH
+	modules  []string // and those in which its Python finds what was installed
+}
+
+// brings says how workers get a program or module of this machine; "" where it has none of that name.
+func (h equipment) brings(name string) string {
+	switch {
+	case slices.Contains(plainWords, strings.ToLower(name)):
+	case slices.ContainsFunc(h.modules, func(dir string) bool { return cmp.Or(present(dir, name), present(dir, strings.ToLower(name))) != "" }):
+		return "Python has it here: --requirements installs it on the workers"
+	case slices.ContainsFunc(h.programs, func(dir string) bool {
+		info, err := os.Stat(filepath.Join(dir, name))
+		return err == nil && info.Mode().IsRegular() && info.Mode()&0o111 != 0
+	}):
+		return "it is on the PATH here: put it on that of a worker, or install it by --setup"
+	}
+	return ""
+}
+
+// skips are hints for tests that may run here, and that the workers skipped for something that they lack.
+func (h equipment) skips(results []suite.Result) (lines []string) {
+	reasons, names := map[string]bool{}, map[string]bool{}
+	for i := range results {
+		r := &results[i]
+		why := cmp.Or(r.Case.Skipped, r.Last().Message)
+		if r.Verdict != labmesh.TestSkipped || reasons[why] {
+			continue
+		}
+		if reasons[why] = true; len(reasons) > failuresRead || len(lines) == leftShown {
+			break
+		}
+		for _, m := range skippedFor.FindAllStringSubmatch(why, -1) {
+			name := strings.Join(m[1:], "")
+			if how := h.brings(name); how != "" && !names[name] {
+				names[name], lines = true, append(lines, printable(r.Case.ID)+" was skipped for "+name+", and "+how)
+			}
+		}
+	}
+	return lines
+}
