@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"path"
@@ -27,7 +28,10 @@ const (
 
 var (
 	// missingSign is in lines about files and modules that are not there.
-	missingSign = regexp.MustCompile(`(?i)no such file|not found|(cannot|can't|could not|couldn't|unable to) (find|open|import|load|read|resolve|detect version)|(does not|doesn't) exist|no module named|ENOENT|no required module|is not in std|not a git repository|there is no `)
+	missingSign = regexp.MustCompile(`(?i)no such file|not found|(cannot|can't|could not|couldn't|unable to) (find|open|import|load|read|resolve|detect version)|(does not|doesn't) exist|no module named|ENOENT|no required module|is not in std|not a git repository|there is no |where (False = .*)?(exists|is_?file|is_?dir)\b`)
+	// wholeName is a path that may have blanks and brackets: in quotes, or as Go and C name it before the error.
+	wholeName   = regexp.MustCompile(`'([^']+)'|"([^"]+)"|([^:]+): [nN]o such file`)
+	goCall      = regexp.MustCompile(`^\s*((open|l?stat|fork/exec) )?`)
 	importName  = regexp.MustCompile(`cannot import name '(\w+)' from '([\w.]+)'`)
 	versionSign = regexp.MustCompile(`(?i)unable to detect version|setuptools[-_]scm`)
 	quotedEnd   = regexp.MustCompile(`(\\r)?\\n`) // of a line, in what a test quotes of the output of a program
@@ -102,6 +106,9 @@ func missingWords(texts []string) (words []string) {
 				words = append(words, ".git")
 			}
 			line = quotedEnd.ReplaceAllString(line, " ")
+			for _, m := range wholeName.FindAllStringSubmatch(strings.ReplaceAll(line, "n't ", " "), -1) {
+				words = append(words, goCall.ReplaceAllString(strings.Join(m[1:], ""), ""))
+			}
 			words = append(words, strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune(" \t\r\n'\"`()[]<>{},;:=|‘’“”", r) })...)
 		}
 	}
@@ -131,7 +138,7 @@ func (s *shipping) missing(cwd string, words []string) (lines []string) {
 			continue
 		}
 		if strings.HasPrefix(word, "../") {
-			add(s.outside(cwd, word))
+			add(s.above(byName, cwd, word))
 			continue
 		}
 		forms := []string{strings.TrimPrefix(path.Clean(word), "./")}
@@ -147,29 +154,14 @@ func (s *shipping) missing(cwd string, words []string) (lines []string) {
 			}
 		}
 		for _, form := range forms {
-			if name := s.leftHere(byName, form); name != "" {
+			if name := cmp.Or(s.leftHere(byName, form), s.linkedTo(form), s.unsentDir(form)); name != "" {
 				add(s.bring(name))
-			} else if dir := s.unsentDir(form); dir != "" {
-				add(s.bring(dir))
 			} else {
 				add(s.below(cwd, form))
 			}
 		}
 	}
 	return lines
-}
-
-// bring says how a path that stayed here is sent.
-func (s *shipping) bring(name string) string {
-	for p, why := range s.refused {
-		if name == p || strings.HasPrefix(name, p+"/") {
-			return printable(p) + " is here and could not be sent: " + printable(why.Error())
-		}
-	}
-	if within(name, []string{".git"}) {
-		name = ".git" // it goes whole or not at all
-	}
-	return printable(name) + " is here and was not sent: --include " + printable(shellWord(name))
 }
 
 // leftHere is the path here of what a program looked for, if it was left out: a
@@ -191,6 +183,25 @@ func (s *shipping) leftHere(byName map[string][]string, looked string) string {
 		if looked[0] != '/' {
 			break
 		}
+	}
+	return ""
+}
+
+// above says what brings a path that begins with ../: it is beside what was sent, or a program has looked from a directory within that.
+func (s *shipping) above(byName map[string][]string, cwd, looked string) string {
+	rest := path.Clean("/" + looked)[1:]
+	if rest != "" {
+		if name := s.leftHere(byName, rest); name != "" {
+			return s.bring(name)
+		}
+	}
+	return s.outside(cwd, looked)
+}
+
+// linkedTo is what stayed here, and a link that was sent leads to; else "".
+func (s *shipping) linkedTo(looked string) string {
+	if _, target := s.behindLink(looked); within(target, s.leftOut) {
+		return target
 	}
 	return ""
 }

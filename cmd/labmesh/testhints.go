@@ -55,6 +55,10 @@ func (h *hinter) of(message string) (lines []string) {
 	}
 	for _, m := range noModule.FindAllStringSubmatch(message, -1) {
 		if dir := holds(h.ship.root, m[1]); dir != "" && len(all) == 0 && present(h.ship.root, filepath.Join(dir, m[1], strings.ReplaceAll(m[2], ".", "/"))) != "" {
+			if within(dir, h.ship.leftOut) {
+				all = append(all, m[1]+" is in "+printable(dir)+": "+h.ship.bring(dir))
+				continue
+			}
 			all = append(all, m[1]+" is in "+printable(dir)+", where Python did not look there: --env PYTHONPATH="+printable(shellWord(dir)))
 		}
 	}

@@ -1,10 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"path"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/labmesh/labmesh/cmd/labmesh/detect"
 	suiterun "github.com/labmesh/labmesh/suite/run"
@@ -64,17 +64,16 @@ func (r *testRun) noteLeftOut(named []detect.Use) {
 		say("tests that are made from files may be missing", name)
 	}
 	read, missed := left.Read(), left.Missed(named)
+	slices.SortFunc(read, func(a, b string) int { return cmp.Or(cmp.Compare(path.Ext(a), path.Ext(b)), cmp.Compare(a, b)) })
+	read = slices.CompactFunc(read, func(a, b string) bool { // its line has a pattern for them
+		return len(read) > leftShown && path.Ext(a) == path.Ext(b)
+	})
 	for _, name := range read[:min(len(read), leftShown)] {
 		say("tests may end otherwise than here", name)
 	}
 	for _, use := range missed[:min(len(missed), leftShown)] {
 		say(printable(use.File)+" looks for files", use.Name)
 	}
-}
-
-// within reports whether a path is one of some, or lies below one.
-func within(name string, some []string) bool {
-	return slices.ContainsFunc(some, func(other string) bool { return strings.HasPrefix(name+"/", path.Clean(other)+"/") })
 }
 
 // outline has the repository go along where a file asks for it, and says so; nil where none does.

@@ -105,14 +105,26 @@ func TestASkipForWhatThisMachineHasGetsAHint(t *testing.T) {
 
 func TestHintsNameAFlagThatHelps(t *testing.T) {
 	t.Parallel()
-	root := tree(t, map[string]string{"go.mod": "module ex.org/m\n", "gen/a.go": "", "logs/a.log": "", ".git/objects/a": ""})
+	root := tree(t, map[string]string{"go.mod": "module ex.org/m\n", "gen/a.go": "", "logs/a.log": "", ".git/objects/a": "",
+		"my a[1].pt": "", "data/1.csv": "", "data/2.csv": "", "data/3.csv": "", "gen/lib/ext.py": ""})
+	for link, target := range map[string]string{"sent.go": "gen/a.go", "kept.go": "gen/a.go", "away": t.TempDir()} {
+		must.Do(t, os.Symlink(target, filepath.Join(root, link)))
+	}
 	for message, want := range map[string]string{
-		"no required module provides package ex.org/m/gen; to add it:":                     "--include gen",
-		"No such file or directory: 'logs/b.log'":                                          "--include 'logs/*'",
-		"No such file or directory: '.git/objects'":                                        "--include .git",
+		"can't open file 'my a[1].pt'":                                  `--include 'my\ a\[1].pt'`,
+		"a_test.go:3: open ../../my a[1].pt: no such file or directory": `--include 'my\ a\[1].pt'`,
+		"E    +    where is_file = PosixPath('gen/a.go').is_file":       "--include gen/a.go",
+		"data/1.csv not found.":                                         "--include data/1.csv, or with 2 more like it: --include 'data/*.csv'",
+		"sent.go not found":                                             ": --include gen/a.go",
+		"kept.go not found":                                             "--include kept.go --include gen/a.go",
+		"away not found":                                                "--include away/",
+		"No module named 'ext'":                                         "--include gen/lib",
+		"no required module provides package ex.org/m/gen; to add it:":  "--include gen",
+		"No such file or directory: 'logs/b.log'":                       "--include 'logs/*'",
+		"No such file or directory: '.git/objects'":                     "--include .git",
 		"'git commit' returned non-zero exit status 128.\n git config --global user.email": "git config --system",
 	} {
-		h := hinter{ship: &shipping{root: root, leftOut: []string{"gen/", "logs/a.log", ".git/"}}, here: root}
+		h := hinter{ship: &shipping{root: root, leftOut: []string{"gen/", "logs/a.log", ".git/", "my a[1].pt", "data/", "kept.go", "away"}}, here: root}
 		if got := h.of(message); len(got) != 1 || !strings.HasSuffix(got[0], want) {
 			t.Errorf("%s: %q", message, got)
 		}

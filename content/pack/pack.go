@@ -54,7 +54,7 @@ type Options struct {
 	// Rules have the last word, also over NoIgnore: patterns as in .gitignore that
 	// leave out what they match, or with a ! before them take it along. One with a
 	// slash finds also what is in ignored directories, one that ends in .git the
-	// repository itself.
+	// repository itself. The path of a link with a slash at its end takes the whole directory that it leads to.
 	Rules []string
 	// Unused is called for each of Rules that matches nothing.
 	Unused func(rule string)

@@ -57,7 +57,7 @@ func (t *trees) refuse(opts Options, p string, why error) error {
 // ignored.
 func survey(ctx context.Context, dir string, opts Options) (*trees, error) {
 	t := &trees{}
-	if err := t.survey(ctx, dir, opts); err != nil {
+	if err := t.survey(ctx, dir, withLinked(dir, opts)); err != nil {
 		t.close()
 		return nil, err
 	}
@@ -269,6 +269,8 @@ func (w *walker) some(name string, in fate, meant func(fs.DirEntry) bool) error 
 func (w *walker) child(name string, d fs.DirEntry, in fate) error {
 	take, below, named := true, in, false
 	switch {
+	case w.at == "" && w.opts.Also[name] != "":
+		return nil
 	case d.Name() == gitDir:
 		take, below = w.ignore != nil && w.ignore.wantsGit(name), taken
 	case w.ignore != nil:
@@ -305,7 +307,7 @@ func (w *walker) ofNode(name string) bool {
 // add packs what is no directory. Info may be nil.
 func (w *walker) add(name string, mode fs.FileMode, info fs.FileInfo, named bool) error {
 	e := entry{File: content.File{Path: w.path(name), Kind: content.Plain}, root: w.root, name: name}
-	e.watch = w.opts.Private != nil && !named && !w.ignore.tracks(name)
+	e.watch = w.opts.Private != nil && !named && (w.ignore == nil || !w.ignore.tracks(name))
 	switch {
 	case mode.IsRegular():
 		if info != nil {

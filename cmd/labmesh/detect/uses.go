@@ -32,7 +32,7 @@ var (
 	pathText  = regexp.MustCompile(`["'][\w.*/+@-]+["'](?:\)?(?: ?/ ?|, )["'][\w.*/+@-]+["'])*`)
 	pathJoint = regexp.MustCompile(`["'][^"']+["']`)
 	// pathSigns are in lines that look for files, and ownSigns in those that make their own.
-	pathSigns = []string{"Path(", "path.", "open(", "Open(", "glob(", "Glob(", "listdir(", "walk(", "Stat(", "ReadDir(", "ReadFile(", "exists", `/ "`, "/ '", "subprocess.", "Command("}
+	pathSigns = []string{"Path(", "path.", "open(", "Open(", "glob(", "Glob(", "listdir(", "walk(", "Stat(", "ReadDir(", "ReadFile(", "exists", `/ "`, "/ '", "subprocess.", "Command(", "connect(", ".read"}
 	ownSigns  = []string{"tmp", "temp_", "tempdir", "TempDir", `"w`, "'w", "write", "mkdir", "makedirs"}
 )
 
