@@ -77,6 +77,9 @@ const RootVariable = "MESH_TEST_ROOT"
 // HomeVariable, in the env of a chunk, is the path that its bundle has where the suite was submitted.
 const HomeVariable = "MESH_TEST_HOME"
 
+// StackVariable, in the env of a task, has the limit on the stack of its programs, as ulimit -s takes it.
+const StackVariable = "MESH_TEST_STACK"
+
 // SearchVariable is before the name of one of [SearchPaths] in the env of a task, as in MESH_TEST_PATH=bin:... That lists directories
 // of the bundle, and SearchRest for those that the worker has.
 const (

@@ -57,6 +57,15 @@ func (l *launcher) mask(c *process.Command, umask string) {
 	c.Path = "/bin/sh"
 }
 
+// stack has c run with the stack that a asks for, or with as much as this machine allows. Only the program itself can set that.
+func stack(c *process.Command, a worker.Attempt) {
+	const script = `{ ulimit -S -s "$1" || ulimit -S -s "$(ulimit -H -s)"; } 2>/dev/null; shift; exec "$@"`
+	if size := a.Task.Spec.Env[labmesh.StackVariable]; size != "" && runtime.GOOS != "windows" {
+		c.Args = append([]string{"sh", "-c", script, "sh", size, c.Path}, c.Args[1:]...)
+		c.Path = "/bin/sh"
+	}
+}
+
 // shut has c run in the sandbox that a asks for. What it returns says, when c has
 // ended, why it did not run.
 func (l *launcher) shut(c *process.Command, a worker.Attempt) (why func() *problem, err error) {

@@ -128,6 +128,7 @@ func (l *launcher) ready(a worker.Attempt, p worker.Program) (*ready, error) {
 	}
 	c.Label = strings.Join(append([]string{path, c.Dir}, c.Args...), "\x00") // what follows may be done in another way next time
 	l.mask(&c, p.Umask)
+	stack(&c, a)
 	why, err := l.shut(&c, a)
 	if err != nil {
 		return nil, err

@@ -46,3 +46,8 @@ func TestGitFindsTheFilesOfACopyUnchanged(t *testing.T) {
 	needProgram(t, "git")
 	asserts(t, "git init -q; git add .; touch -t 202001010000 test_a.py", `subprocess.check_call("git diff-files --quiet".split())`, nil)
 }
+
+func TestTestsHaveTheStackThatIsAskedFor(t *testing.T) {
+	t.Parallel()
+	asserts(t, ":", `assert subprocess.check_output("ulimit -s", shell=True) == b"7000\n"`, map[string]string{labmesh.StackVariable: "7000"})
+}

@@ -288,6 +288,7 @@ const (
 	ShareSet            = now.ShareSet
 	ShareWeightMax      = now.ShareWeightMax
 	SharesMax           = now.SharesMax
+	StackVariable       = now.StackVariable
 	Start               = now.Start
 	StdinBytesMax       = now.StdinBytesMax
 	Suite               = now.Suite

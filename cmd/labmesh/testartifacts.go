@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -281,7 +282,11 @@ func (f *testFlags) wanted(p *testPlan) []string {
 }
 
 // seenFrom has patterns with a slash count from the root of what is shipped, where tests run, and from here: people type what they see.
-func seenFrom(root, here string, patterns []string) []string {
+func seenFrom(root, here string, given []string) []string {
+	var patterns []string
+	for _, typed := range given {
+		patterns = append(patterns, anchored(root, here, typed)...)
+	}
 	rel, err := filepath.Rel(root, here)
 	if err != nil || rel == "." || !filepath.IsLocal(rel) {
 		return patterns
@@ -302,6 +307,30 @@ func seenFrom(root, here string, patterns []string) []string {
 		out = append(out, p)
 	}
 	return out
+}
+
+// anchored are the readings of a pattern that may begin with the path of the root, or lead upwards from here.
+func anchored(root, here, typed string) []string {
+	p := strings.TrimPrefix(typed, "!")
+	sign := typed[:len(typed)-len(p)]
+	if below, is := strings.CutPrefix(path.Join(here, p), root+"/"); is && strings.HasPrefix(p, "../") {
+		return []string{sign + "/" + below}
+	}
+	if below, is := strings.CutPrefix(p, root+"/"); is && below != "" {
+		return []string{sign + "/" + below, typed}
+	}
+	return []string{typed}
+}
+
+// rewrites are options of a project's own by which tests write their expected results anew.
+var rewrites = regexp.MustCompile(`^--?(test\.|force-)?(update|regen|regenerate|rewrite|overwrite|record|accept|bless)([-_][\w-]+)?(=(true|1|all))?$`)
+
+// noteRewritten says that what such an option changes would be lost.
+func (r *testRun) noteRewritten() {
+	words := slices.Concat(r.p.Args, r.p.Command)
+	if at := slices.IndexFunc(words, rewrites.MatchString); at >= 0 && len(r.f.artifacts) == 0 {
+		r.a.note("labmesh: files that %s changes stay on the workers: --artifact PATTERN brings them back", words[at])
+	}
 }
 
 var globQuote = strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`, "{", `\{`)

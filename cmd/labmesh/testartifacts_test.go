@@ -152,3 +152,23 @@ func TestWhatTestsWroteBeforeTheSuiteWasTakenUpComesBack(t *testing.T) {
 		t.Error(files)
 	}
 }
+
+func TestArtifactsMayBeNamedByAnyPathIntoTheRoot(t *testing.T) {
+	t.Parallel()
+	for typed, want := range map[string]string{"/r/out/": "/out/", "!../out/*.png": "!/out/*.png", "/out": "/out", "/r2/a": "/r2/a", "../../a": "../../a"} {
+		if got := seenFrom("/r", "/r/t", []string{typed}); got[0] != want {
+			t.Errorf("%s: %q, want %s", typed, got, want)
+		}
+	}
+}
+
+func TestResultsThatTestsRewriteAreSaidToStayThere(t *testing.T) {
+	t.Parallel()
+	for arg, want := range map[string]bool{"-update": true, "--force-regen": true, "--update-goldens": true, "-update=false": false, "--record-mode=none": false, "update": false} {
+		r, notes := runOf("", suiterun.Go, nil)
+		r.p.Args = []string{arg}
+		if r.noteRewritten(); (notes.Len() > 0) != want {
+			t.Errorf("%s: %q", arg, notes)
+		}
+	}
+}

@@ -3,11 +3,14 @@ package main
 import (
 	"encoding/json"
 	"maps"
+	"math"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"syscall"
 	"unicode/utf8"
 
 	"github.com/labmesh/labmesh"
@@ -101,6 +104,19 @@ func setUnlessGiven(task *labmesh.Spec, name, value string) {
 func nameThere(task *labmesh.Spec, root string) {
 	if name := filepath.Base(root); utf8.ValidString(name) {
 		setUnlessGiven(task, labmesh.RootVariable, name)
+	}
+}
+
+// stackThere gives tests as much stack as they have here, where that is more than usual: programs in Fortran often need it.
+func stackThere(task *labmesh.Spec) {
+	const usual = 8 << 20
+	var limit syscall.Rlimit
+	switch err := syscall.Getrlimit(syscall.RLIMIT_STACK, &limit); {
+	case err != nil || limit.Cur <= usual:
+	case limit.Cur >= math.MaxInt64:
+		setUnlessGiven(task, labmesh.StackVariable, "unlimited")
+	default:
+		setUnlessGiven(task, labmesh.StackVariable, strconv.FormatUint(limit.Cur>>10, 10))
 	}
 }
 

@@ -21,6 +21,7 @@ func (r *testRun) noteDifferences(built []string, uses detect.Uses) {
 		a.note("labmesh: %s reads a variable: %s", printable(v.File), bringVariable(v.Name))
 	}
 	r.noteLeftOut(uses.Paths)
+	r.noteRewritten()
 	if at := slices.IndexFunc(built, func(name string) bool { return path.Ext(name) == ".so" }); at >= 0 {
 		a.note("labmesh: %s and the like go along as they were compiled here: a worker with another Python or processor cannot import them", printable(built[at]))
 	}
