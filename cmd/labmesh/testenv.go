@@ -107,6 +107,18 @@ func nameThere(task *labmesh.Spec, root string) {
 	}
 }
 
+// tellOfHere lets the suite compare the Python of its workers with this one, unless the command line says what they are to have.
+func tellOfHere(cfg *suiterun.Config, here *detect.Project) {
+	if here.Python == "" || cfg.Task.Environment != nil {
+		return
+	}
+	words := []string{here.Python}
+	if cfg.Framework == suiterun.Pytest {
+		words = append(words, here.Plugins()...)
+	}
+	setUnlessGiven(&cfg.Task, suiterun.HomeHas, strings.Join(words, " "))
+}
+
 // stackThere gives tests as much stack as they have here, where that is more than usual: programs in Fortran often need it.
 func stackThere(task *labmesh.Spec) {
 	const usual = 8 << 20

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/labmesh/labmesh/cmd/labmesh/detect"
+	"github.com/labmesh/labmesh/junit"
 )
 
 // Limits on looking for a module that is in the suite and is not found.
@@ -19,6 +20,7 @@ const (
 
 var (
 	noModule = regexp.MustCompile(`No module named '(\w+)([\w.]*)`)
+	lacked   = regexp.MustCompile(`No module named '(\w+)'|"([\w.+-]+)": executable file not found|([\w.+-]+): command not found`)
 	noFile   = regexp.MustCompile(`\b(FileNotFoundError|TemplateNotFound|TemplateDoesNotExist|could not collect)\b`)
 	gitSaid  = regexp.MustCompile(`\bgit\b.*(exit status|exit code|returncode=) ?128|fatal: (bad object|unable to read [0-9a-f]{40})`) // as where there is no repository, or its outline
 )
@@ -29,6 +31,7 @@ type hinter struct {
 	here  string
 	shown []string
 	stays func(variable string) bool // see [testRun]
+	has   equipment
 }
 
 func newHinter(s *shipping, stays func(string) bool) *hinter {
@@ -60,6 +63,11 @@ func (h *hinter) of(message string) (lines []string) {
 				continue
 			}
 			all = append(all, m[1]+" is in "+printable(dir)+", where Python did not look there: --env PYTHONPATH="+printable(shellWord(dir)))
+		}
+	}
+	if m := lacked.FindStringSubmatch(junit.Reason(message)); m != nil && len(all) == 0 {
+		if how := h.has.brings(strings.Join(m[1:], ""), m[1] != ""); how != "" {
+			all = append(all, "the worker lacks "+strings.Join(m[1:], "")+", and "+how)
 		}
 	}
 	if len(all) == 0 && noFile.MatchString(message) {

@@ -93,7 +93,7 @@ func TestASkipForWhatThisMachineHasGetsAHint(t *testing.T) {
 	for why, want := range map[string]string{
 		"could not import 'torch': No module named 'torch'": "--requirements", "requires torch": "--requirements",
 		`exec: "dot": executable file not found in $PATH`: "PATH", "`dot` binary is not installed": "PATH",
-		"No module named 'jax'": "", "requires torch 3 or later": "", "file not found": "", "No module named 'torch.xla'": "",
+		"No module named 'dot'": "", "requires torch 3 or later": "", "file not found": "", "No module named 'torch.xla'": "",
 	} {
 		skipped := suite.Result{Verdict: labmesh.TestSkipped, Runs: []suite.Run{{TestCase: labmesh.TestCase{Message: why}}}}
 		got := equipment{[]string{root + "/bin"}, []string{root + "/site"}}.skips([]suite.Result{skipped, skipped})
@@ -119,14 +119,29 @@ func TestHintsNameAFlagThatHelps(t *testing.T) {
 		"kept.go not found":                                             "--include kept.go --include gen/a.go",
 		"away not found":                                                "--include away/",
 		"No module named 'ext'":                                         "--include gen/lib",
+		"No module named 'torch'":                                       "--requirements installs it on the workers",
 		"no required module provides package ex.org/m/gen; to add it:":  "--include gen",
 		"No such file or directory: 'logs/b.log'":                       "--include 'logs/*'",
 		"No such file or directory: '.git/objects'":                     "--include .git",
 		"'git commit' returned non-zero exit status 128.\n git config --global user.email": "git config --system",
 	} {
-		h := hinter{ship: &shipping{root: root, leftOut: []string{"gen/", "logs/a.log", ".git/", "my a[1].pt", "data/", "kept.go", "away"}}, here: root}
+		h := hinter{ship: &shipping{root: root, leftOut: []string{"gen/", "logs/a.log", ".git/", "my a[1].pt", "data/", "kept.go", "away"}}, here: root,
+			has: equipment{modules: []string{tree(t, map[string]string{"torch.py": ""})}}}
 		if got := h.of(message); len(got) != 1 || !strings.HasSuffix(got[0], want) {
 			t.Errorf("%s: %q", message, got)
 		}
+	}
+}
+
+func TestASuiteKnowsThePluginsThatAreHere(t *testing.T) {
+	t.Parallel()
+	site := tree(t, map[string]string{
+		"Pytest_Describe-2.0.dist-info/entry_points.txt": "[pytest11]\na = a", "pytest_xdist-3.dist-info/entry_points.txt": "[pytest11]\nb = b",
+		"own-1.dist-info/entry_points.txt": "[pytest11]\nc = c", "pip-1.dist-info/entry_points.txt": "[console_scripts]",
+	})
+	cfg := suiterun.Config{Tests: suiterun.Tests{Framework: suiterun.Pytest}}
+	tellOfHere(&cfg, &detect.Project{Python: "3.12", Packages: []string{site}, Installed: detect.Installed{Distributions: []detect.Distribution{{EntryPoints: "[pytest11]\nc = c"}}}})
+	if got := cfg.Task.Env[suiterun.HomeHas]; got != "3.12 pytest_describe" {
+		t.Error(got)
 	}
 }

@@ -34,6 +34,7 @@ func (r *testRun) report(rep *suiterun.Report, ok bool, files []brought, covered
 		return a.printJSON(out)
 	}
 	page := page{a: a, rep: rep, width: columns(a.out), hints: newHinter(&f.ship, r.stays)}
+	page.hints.has = r.here
 	bad := suite.Faults(rep.Results, (*suite.Result).Bad)
 	broken := suite.Uncollected(rep.Errors)
 	page.details(bad)

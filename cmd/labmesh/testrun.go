@@ -60,6 +60,7 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	homeThere(&cfg, p.Root)
 	r.searchThere(&cfg.Task)
 	r.activateThere(ctx, &cfg.Task)
+	tellOfHere(&cfg, &project)
 	stackThere(&cfg.Task)
 	nameThere(&cfg.Task, p.Root)
 	installThere(a, &cfg.Task, project.Installed)

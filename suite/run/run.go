@@ -109,6 +109,7 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 	r.others.noteMissed(rep.Results)
 	r.others.noteLeft(rep.Results)
 	r.others.notePythons(rep.Results)
+	cfg.noteUnlikeHome(o.lists)
 	rep.Interrupted = ctx.Err() != nil
 	return rep, err
 }

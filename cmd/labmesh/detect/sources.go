@@ -77,6 +77,8 @@ type Project struct {
 	Installed Installed
 	// Packages are the directories of all that is installed here.
 	Packages []string
+	// Python is the version of the interpreter here, as 3.12; "" where it is not known.
+	Python string
 }
 
 // Project asks the interpreter here, and reads the files of the project.
@@ -119,7 +121,7 @@ func (p *Suite) Project(ctx context.Context) Project {
 	if len(built) > 0 {
 		added = Installed{}
 	}
-	return Project{dirs, built, added, installed}
+	return Project{dirs, built, added, installed, versionOf(seen)}
 }
 
 // builtElsewhere is a package of dir that has compiled modules where it is installed, and none in dir; "" where there is none.

@@ -27,12 +27,12 @@ type equipment struct {
 }
 
 // brings says how workers get a program or module of this machine; "" where it has none of that name.
-func (h equipment) brings(name string) string {
+func (h equipment) brings(name string, module bool) string {
 	switch {
 	case slices.Contains(plainWords, strings.ToLower(name)):
 	case slices.ContainsFunc(h.modules, func(dir string) bool { return cmp.Or(present(dir, name), present(dir, strings.ToLower(name))) != "" }):
 		return "Python has it here: --requirements installs it on the workers"
-	case slices.ContainsFunc(h.programs, func(dir string) bool {
+	case !module && slices.ContainsFunc(h.programs, func(dir string) bool {
 		info, err := os.Stat(filepath.Join(dir, name))
 		return err == nil && info.Mode().IsRegular() && info.Mode()&0o111 != 0
 	}):
@@ -55,7 +55,7 @@ func (h equipment) skips(results []suite.Result) (lines []string) {
 		}
 		for _, m := range skippedFor.FindAllStringSubmatch(why, -1) {
 			name := strings.Join(m[1:], "")
-			if how := h.brings(name); how != "" && !names[name] {
+			if how := h.brings(name, m[1] != ""); how != "" && !names[name] {
 				names[name], lines = true, append(lines, printable(r.Case.ID)+" was skipped for "+name+", and "+how)
 			}
 		}
