@@ -32,23 +32,23 @@ const (
 
 // pythonShaping are the variables that turn the checks of Python on or off, and choose the settings and back ends of common libraries.
 var pythonShaping = strings.Fields(`PYTHONWARNINGS PYTHONDEVMODE PYTHONOPTIMIZE PYTHONWARNDEFAULTENCODING PYTHONASYNCIODEBUG PYTHONUTF8 PYTHONHASHSEED PYTHONDONTWRITEBYTECODE
-	PYTHONINTMAXSTRDIGITS PYTHONMALLOC DJANGO_SETTINGS_MODULE DJANGO_CONFIGURATION QT_API PYTEST_QT_API MUJOCO_GL PYOPENGL_PLATFORM
+	PYTHONIOENCODING PYTHONCOERCECLOCALE PYTHONINTMAXSTRDIGITS PYTHONMALLOC DJANGO_SETTINGS_MODULE DJANGO_CONFIGURATION QT_API PYTEST_QT_API MUJOCO_GL PYOPENGL_PLATFORM
 	NUMBA_DISABLE_JIT NUMBA_BOUNDSCHECK JAX_ENABLE_X64 JAX_DEBUG_NANS KERAS_BACKEND SCIPY_ARRAY_API`)
 
 // shaping are the variables by which people say how a framework is to run their tests.
 var shaping = map[suiterun.Framework][]string{
-	suiterun.Pytest:   append([]string{addedOptions, "PYTEST_PLUGINS", "PYTEST_DISABLE_PLUGIN_AUTOLOAD", "PYTEST_TIMEOUT", "HYPOTHESIS_PROFILE"}, pythonShaping...),
+	suiterun.Pytest:   append([]string{addedOptions, "PYTEST_PLUGINS", "PYTEST_DISABLE_PLUGIN_AUTOLOAD", "PYTEST_TIMEOUT", "HYPOTHESIS_PROFILE", "COVERAGE_RCFILE"}, pythonShaping...),
 	suiterun.Unittest: pythonShaping,
-	suiterun.Go:       strings.Fields("GOFLAGS GOEXPERIMENT GODEBUG GORACE GOMAXPROCS GOWORK GOFIPS140 GOARCH GOAMD64 GOARM64 CGO_ENABLED CGO_CFLAGS CGO_CPPFLAGS CGO_CXXFLAGS CGO_LDFLAGS"),
+	suiterun.Go:       strings.Fields("GOFLAGS GOEXPERIMENT GODEBUG GORACE GOMAXPROCS GOGC GOMEMLIMIT GOWORK GOFIPS140 GOARCH GOAMD64 GOARM64 CGO_ENABLED CGO_CFLAGS CGO_CPPFLAGS CGO_CXXFLAGS CGO_LDFLAGS"),
 	suiterun.Command:  {"NODE_OPTIONS", "NODE_ENV", "GTEST_FILTER", "RUSTFLAGS"},
 }
 
 // shapingAll are those that tests of any framework go by. With CI set, a snapshot that is missing is a failure, and not written.
 // Sums of floating-point numbers differ with the number of threads. Sanitizers are told whether a find is a failure.
-var shapingAll = []string{"CI", "TZ", "OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS", "ASAN_OPTIONS", "UBSAN_OPTIONS", "TSAN_OPTIONS", "LSAN_OPTIONS"}
+var shapingAll = []string{"CI", "TZ", "OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS", "ASAN_OPTIONS", "UBSAN_OPTIONS", "TSAN_OPTIONS", "LSAN_OPTIONS", "MALLOC_PERTURB_", "MALLOC_CHECK_"}
 
 // plainValues are variables that go along with one of these values: a worker may lack what any other needs.
-var plainValues = [][]string{{"LC_ALL", "C", "POSIX"}, {"QT_QPA_PLATFORM", "offscreen", "minimal"}, {"SDL_VIDEODRIVER", "dummy", "offscreen"}, {"SDL_AUDIODRIVER", "dummy"}, {"MPLBACKEND", "agg", "Agg", "pdf", "svg"}}
+var plainValues = [][]string{{"LC_ALL", "C", "POSIX"}, {"LANG", "C", "POSIX"}, {"QT_QPA_PLATFORM", "offscreen", "minimal"}, {"SDL_VIDEODRIVER", "dummy", "offscreen"}, {"SDL_AUDIODRIVER", "dummy"}, {"MPLBACKEND", "agg", "Agg", "pdf", "svg"}}
 
 // everywhere matches the kinds of terminal that every system describes.
 var everywhere = regexp.MustCompile(`^(dumb|linux|vt100|vt220|(xterm|screen|tmux)(-256color)?)$`)
@@ -194,7 +194,7 @@ func asHere(a *app, f *testFlags, p *testPlan) error {
 				return usagef("%s: %w", name, err)
 			}
 			p.Args = slices.Concat(options, p.Args)
-		case pathHere.MatchString(value):
+		case pathHere.MatchString(value) && (!strings.HasPrefix(name, "CGO_") || pathHere.MatchString(strings.ReplaceAll(value, filepath.Clean(p.Root)+"/", ""))):
 			a.note("labmesh: %s=%s is set here and names a path of this machine: workers do not get it; --env %[1]s=… says what they get", name, printable(value))
 			continue
 		default:

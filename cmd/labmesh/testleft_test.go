@@ -37,6 +37,8 @@ func TestWhatTestsWouldMissIsNamedBeforeTheyRun(t *testing.T) {
 		{"test_a.py", "", "pytest.ini", "pytest.ini", "--include pytest.ini"},
 		{"p/__init__.py", "", "p/local.py", "p/local.py", "--include p/local.py"},
 		{"p/__init__.py", "os.getenv('BACKEND'), os.getenv('EDITOR')", "x", "", "--env BACKEND"},
+		{"test_a.py", "def flag(name): return os.getenv(name)\nflag('RUN_SLOW')", "x", "", "--env RUN_SLOW"},
+		{"test_a.py", "", ".coveragerc", ".coveragerc", "--include .coveragerc"},
 		{"a.go", "", "go.work", "go.work", "--include go.work"},
 		{"a.go", "", "../go.work", "", "go.work is above"},
 		{"a.go", "", "vendor/modules.txt", "vendor/", "--include vendor/"},
@@ -52,7 +54,7 @@ func TestWhatTestsWouldMissIsNamedBeforeTheyRun(t *testing.T) {
 			framework = suiterun.Go
 		}
 		root := filepath.Join(tree(t, map[string]string{"r/" + c.file: c.text, "r/" + c.there: ""}), "r")
-		r, notes := runOf(root, framework, map[string]string{"BACKEND": "x", "EDITOR": "vi"}, strings.Fields(c.leftOut)...)
+		r, notes := runOf(root, framework, map[string]string{"BACKEND": "x", "EDITOR": "vi", "RUN_SLOW": "1"}, strings.Fields(c.leftOut)...)
 		r.noteDifferences(nil, r.p.Uses())
 		if got := notes.String(); !strings.Contains(got, c.want) || strings.Count(got, "\n") != min(len(c.want), 1) {
 			t.Errorf("%+v: %q", c, got)
@@ -79,8 +81,8 @@ func TestSearchPathsInTheProjectGoAlong(t *testing.T) {
 	task := labmesh.Spec{Env: map[string]string{"CPATH": "/own"}}
 	r.searchThere(&task)
 	r.notePythonPath()
-	if got := notes.String(); len(task.Env) != 2 || task.Env["MESH_TEST_PATH"] != "bin:...:last" ||
-		!strings.Contains(got, "--include build\n") || !strings.Contains(got, "/.., which is not sent") || strings.Contains(got, "venv") {
+	if got := notes.String(); len(task.Env) != 3 || task.Env["MESH_TEST_PATH"] != "bin:...:last" ||
+		!strings.Contains(got, "--include build/\n") || !strings.Contains(got, "/.., which is not sent") || strings.Contains(got, "venv") {
 		t.Errorf("%q\n%s", task.Env, got)
 	}
 }
@@ -143,5 +145,17 @@ func TestASuiteKnowsThePluginsThatAreHere(t *testing.T) {
 	tellOfHere(&cfg, &detect.Project{Python: "3.12", Packages: []string{site}, Installed: detect.Installed{Distributions: []detect.Distribution{{EntryPoints: "[pytest11]\nc = c"}}}})
 	if got := cfg.Task.Env[suiterun.HomeHas]; got != "3.12 pytest_describe" {
 		t.Error(got)
+	}
+}
+
+func TestGoGetsPathsOfTheProjectAndNoToolsOfThisMachine(t *testing.T) {
+	t.Parallel()
+	r, notes := runOf(t.TempDir(), suiterun.Go, map[string]string{
+		"CGO_CFLAGS": "-I$ROOT/inc", "CGO_LDFLAGS": "-L$ROOT/lib -L/opt", "GOWORK": "$ROOT/go.work", "CC": "clang", "GOTOOLCHAIN": "local",
+	})
+	must.Do(t, asHere(r.a, r.f, &r.p))
+	notes.Reset()
+	if r.noteTools(&labmesh.Spec{}); strings.Join(r.f.env, " ") != "CGO_CFLAGS" || !strings.HasSuffix(notes.String(), "--env CC\n") || strings.Contains(notes.String(), "GOTOOL") {
+		t.Errorf("%q: %s", r.f.env, notes)
 	}
 }

@@ -57,18 +57,7 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 		r.notePythonPath()
 	}
 	a.note("labmesh: suite %s: %s, %s of %s, %s sent%s", cfg.ID, cfg.Framework, english.Plural(stats.Files, "file", "files"), p.Root, bytesText(stats.SentBytes), findThere(&cfg.Task, project.Sources))
-	homeThere(&cfg, p.Root)
-	r.searchThere(&cfg.Task)
-	r.activateThere(ctx, &cfg.Task)
-	tellOfHere(&cfg, &project)
-	stackThere(&cfg.Task)
-	nameThere(&cfg.Task, p.Root)
-	installThere(a, &cfg.Task, project.Installed)
-	for _, name := range project.Built {
-		a.note("labmesh: %s is installed here with compiled modules, so each worker tests what it has installed; --env PYTHONPATH=DIR takes the sources", printable(name))
-	}
-	r.here = equipment{filepath.SplitList(a.getenv("PATH")), project.Packages}
-	r.stays = func(name string) bool { return staysHere(a, &cfg.Task, name) }
+	r.settle(ctx, &cfg, &project)
 	r.noteDifferences(built, uses)
 	cfg.Mesh, cfg.Task.Bundle, cfg.Task.Labels = c, id, withCommit(cfg.Task.Labels, commit)
 	if !f.collectOnly {
@@ -87,6 +76,24 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 		return listVerdict(rep, *p)
 	}
 	return r.conclude(ctx, rep, err)
+}
+
+// settle has the tasks of a suite find what its tests find here.
+func (r *testRun) settle(ctx context.Context, cfg *suiterun.Config, project *detect.Project) {
+	a, p := r.a, &r.p
+	homeThere(cfg, p.Root)
+	r.searchThere(&cfg.Task)
+	r.activateThere(ctx, &cfg.Task)
+	tellOfHere(cfg, project)
+	stackThere(&cfg.Task)
+	nameThere(&cfg.Task, p.Root)
+	installThere(a, &cfg.Task, project.Installed)
+	for _, name := range project.Built {
+		a.note("labmesh: %s is installed here with compiled modules, so each worker tests what it has installed; --env PYTHONPATH=DIR takes the sources", printable(name))
+	}
+	r.here = equipment{filepath.SplitList(a.getenv("PATH")), project.Packages}
+	r.stays = func(name string) bool { return staysHere(a, &cfg.Task, name) }
+	r.noteTools(&cfg.Task)
 }
 
 // conclude brings what a suite has left, reports it, and says how `labmesh test` ends. err is why there is no more to tell, if anything.

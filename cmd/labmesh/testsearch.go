@@ -19,16 +19,16 @@ func (r *testRun) searchThere(task *labmesh.Spec) {
 		if _, told := task.Env[labmesh.SearchVariable+name]; own || told {
 			continue
 		}
-		list := slices.DeleteFunc(searchList(r.a.getenv(name), r.p.Root), func(dir string) bool {
-			left := within(dir, r.f.ship.leftOut)
-			if left {
-				r.a.note("labmesh: %s has a directory of the project: %s", name, r.f.ship.bring(dir))
+		list, left := searchList(r.a.getenv(name), r.p.Root), r.f.ship.leftOut
+		if len(list) > 1 {
+			setUnlessGiven(task, labmesh.SearchVariable+name, strings.Join(list, ":")) // also what stays here: a --setup may make it
+		}
+		for _, dir := range list {
+			if at := slices.IndexFunc(left, func(out string) bool { return within(dir, []string{out}) }); at >= 0 {
+				r.a.note("labmesh: %s has %s: %s", name, printable(dir), r.f.ship.bring(left[at]))
+			} else if dir != labmesh.SearchRest {
+				r.a.note("labmesh: %s has %s of the project here, and on the workers too", name, printable(dir))
 			}
-			return left
-		})
-		if dirs := slices.DeleteFunc(slices.Clone(list), func(dir string) bool { return dir == labmesh.SearchRest }); len(dirs) > 0 {
-			setUnlessGiven(task, labmesh.SearchVariable+name, strings.Join(list, ":"))
-			r.a.note("labmesh: %s has %s of the project here, and on the workers too", name, printable(strings.Join(dirs, ", ")))
 		}
 	}
 }

@@ -2,17 +2,19 @@ package main
 
 import (
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/runner"
+	suiterun "github.com/labmesh/labmesh/suite/run"
 	"github.com/labmesh/labmesh/worker/environment"
 )
 
 var (
 	// ofMachine matches variables of which each machine, shell or run has its own, besides those that tasks have from their node.
-	ofMachine    = regexp.MustCompile(`^((OLD)?PWD|TE?MP(DIR)?|TERM|SHLVL|HOSTNAME|COLUMNS|LINES|(XDG|LC|SSH|LABMESH|PYTEST)_.*)$`)
+	ofMachine    = regexp.MustCompile(`^((OLD)?PWD|TE?MP(DIR)?|TERM|SHLVL|HOSTNAME|COLUMNS|LINES|(XDG|LC|SSH|LABMESH|PYTEST_XDIST)_.*|PYTEST_(ADDOPTS|CURRENT_TEST|VERSION))$`)
 	variableWord = regexp.MustCompile(`\b[A-Z][A-Z0-9_]{2,}\b`)
 	secretName   = regexp.MustCompile(`TOKEN|SECRET|PASSW|KEY$`)
 )
@@ -32,4 +34,17 @@ func bringVariable(name string) string {
 		return name + " is set here and was not sent: labmesh secret set " + name + ", then --secret " + name
 	}
 	return name + " is set here and was not sent: --env " + name
+}
+
+// noteTools names variables that choose a tool here and do not go along: a worker may lack that.
+func (r *testRun) noteTools(task *labmesh.Spec) {
+	names := []string{"LD_PRELOAD", "PYTHON_GIL"}
+	if r.p.Framework == suiterun.Go {
+		names = []string{"LD_PRELOAD", "GOOS", "GOTOOLCHAIN", "CC"}
+	}
+	for _, name := range names {
+		if _, sent := task.Env[name]; !sent && !slices.Contains([]string{"", "auto", "local", "gcc", "cc", runtime.GOOS}, r.a.getenv(name)) {
+			r.a.note("labmesh: tests may end otherwise than here: %s", bringVariable(name))
+		}
+	}
 }

@@ -28,6 +28,8 @@ func (p LeftOut) reads(name string) bool {
 	case p.Framework == suiterun.Go:
 		return !goSkips.MatchString(dir) && (base == "go.work" || base == "go.mod" || base == "go.sum" || base == "vendor" && has("vendor/modules.txt") ||
 			goSource.MatchString(base) && has(base) && hasGo(filepath.Join(p.Root, dir)))
+	case base == ".coveragerc":
+		return p.Framework == suiterun.Pytest
 	case p.Framework == suiterun.Pytest && slices.ContainsFunc(pytestConfigs, func(c pytestConfig) bool { return c.name == base && holds(filepath.Join(p.Root, name), c.sign) }):
 		return slices.ContainsFunc(p.Paths, func(asked string) bool { return strings.HasPrefix(asked+"/", dir) })
 	}

@@ -21,10 +21,6 @@ const pathsMax = 5000
 var (
 	ofTests  = regexp.MustCompile(`(?i)(test|spec|settings).*\.(py|go|[cm]?[jt]sx?|rb|php|rs|java|cc?|cpp|r|sh|bash)$|\.bats$`)
 	testFile = regexp.MustCompile(`^test_.*\.py$|_test\.(py|go)$`)
-	readsEnv = regexp.MustCompile(`(?:(?:environ\.get|[gG]etenv|LookupEnv|env::var|ENV\.fetch)\(|(?:environ|env|ENV)\[)\s*["'](\w+)["'](\]\s*=[^=])?` +
-		`|process\.env\.(\w+)(\s*=[^=])?|["'](\w+)["']() (?:not )?in (?:os\.)?environ`) // each name, and what sets it
-	// ofDesk are variables that many programs read, and that hardly shape a test which does not.
-	ofDesk = regexp.MustCompile(`^(EDITOR|VISUAL|PAGER|LESS|BROWSER|(WAYLAND_)?DISPLAY|COLORTERM|LS_COLORS|TMUX|(TERM|CONDA|DBUS|GITHUB|CI)_.*|_)$`)
 
 	// pathConstant is a line that gives a path a name.
 	pathConstant = regexp.MustCompile(`^(?:const |var )?\w+ = ["']([\w.+@-]+/[\w.*/+@-]*)["']`)
@@ -50,7 +46,7 @@ type Uses struct {
 type reader struct {
 	Uses
 	root string
-	seen map[string]bool
+	seen map[string]bool // patterns, and whether anything fits them; and variables, after a $
 }
 
 // Uses reads the tests of the project, and the sources that they may run.
@@ -131,13 +127,9 @@ func (r *reader) test(file string, text []byte) {
 
 // source reads a file that tests may run.
 func (r *reader) source(file string, text []byte) {
-	for line := range linesWith(text, "env", "Env", "ENV") {
-		for _, m := range readsEnv.FindAllStringSubmatch(line, -1) {
-			for i := 1; i < len(m); i += 2 {
-				if m[i] != "" && m[i+1] == "" && (ofTests.MatchString(file) || !ofDesk.MatchString(m[i])) && r.first("$"+m[i]) {
-					r.Variables = append(r.Variables, Use{m[i], file})
-				}
-			}
+	for _, name := range variablesIn(text) {
+		if !r.seen["$"+name] && (ofTests.MatchString(file) || !ofDesk.MatchString(name)) {
+			r.seen["$"+name], r.Variables = true, append(r.Variables, Use{name, file})
 		}
 	}
 	if bytes.Contains(text, []byte("load_dotenv(")) || bytes.Contains(text, []byte("godotenv.Load(")) {
@@ -195,22 +187,17 @@ func (r *reader) glob(file, pattern string) bool {
 	return len(names) > 0
 }
 
-func (r *reader) first(name string) bool {
-	defer func() { r.seen[name] = true }()
-	return !r.seen[name]
-}
-
 // linesWith are the lines that have one of some signs, for each sign. It is much faster than an expression.
 func linesWith(text []byte, signs ...string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for _, sign := range signs {
 			for rest := text; ; {
-				at := bytes.Index(rest, []byte(sign))
-				if at < 0 {
+				before, _, has := bytes.Cut(rest, []byte(sign))
+				if !has {
 					break
 				}
 				var line []byte
-				if line, rest, _ = bytes.Cut(rest[bytes.LastIndexByte(rest[:at], '\n')+1:], []byte("\n")); !yield(string(line)) {
+				if line, rest, _ = bytes.Cut(rest[bytes.LastIndexByte(before, '\n')+1:], []byte("\n")); !yield(string(line)) {
 					return
 				}
 			}
