@@ -90,9 +90,10 @@ func (r *runner) ended(t *task, info api.Task, message string, cause labmesh.Cau
 		r.queue.SetWorkers(r.others.workers())
 	}
 	t.spare = t.spare && r.queue.Left(t.chunk.ID) == 0 // else it was stopped in its first test
+	repeated := filesLost && r.repeats(t.chunk)
 	r.queue.Ended(t.chunk.ID, src, end, time.Now())
 	delete(r.chunks, t.id)
-	if replaced := end.Void && (!t.failed || r.cfg.Retries > 0); end.Started && !replaced && !t.spare {
+	if replaced := repeated || end.Void && (!t.failed || r.cfg.Retries > 0); end.Started && !replaced && !t.spare {
 		s := r.shares[src.Worker]
 		s.Chunks++
 		r.shares[src.Worker] = s
@@ -102,6 +103,12 @@ func (r *runner) ended(t *task, info api.Task, message string, cause labmesh.Cau
 		}
 		r.ran = append(r.ran, one)
 	}
+}
+
+// repeats reports whether a chunk is a retry that runs again from its beginning if it is lost now.
+func (r *runner) repeats(c *suite.Chunk) bool {
+	left := r.queue.Left(c.ID)
+	return c.Try > 1 && left > 0 && r.queue.Stopped() == "" && (left == len(c.Cases) || r.cfg.Together.Chain(&c.Cases[0]) != "")
 }
 
 // catchUp asks after the chunks that are out: after all, or after those of which

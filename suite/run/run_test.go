@@ -477,3 +477,27 @@ func TestWhatALostChunkCoveredIsCoveredAgain(t *testing.T) {
 		}
 	})
 }
+
+func TestALostRetryLosesNoFiles(t *testing.T) {
+	t.Parallel()
+	eachWay(t, func(t *testing.T, w way) {
+		m, lost := newFake("w1", "w2", "w3"), false
+		m.collected = lines(1)
+		m.verdict = func(_ string, try int) (labmesh.TestVerdict, time.Duration) {
+			if try <= 1 {
+				return labmesh.TestFailed, 0
+			}
+			m.mu.Lock()
+			defer m.mu.Unlock()
+			if !lost {
+				m.dead[m.specs[len(m.specs)-1].Requirements.WorkerID], lost = true, true
+			}
+			return labmesh.TestPassed, 0
+		}
+		cfg := w.config(m)
+		cfg.Outputs, cfg.Retries = true, 1
+		if rep := within(t, m, cfg); rep.Counts.Flaky != 1 || slices.ContainsFunc(rep.Ran, func(c run.Ran) bool { return c.Error != "" }) {
+			t.Errorf("%+v in %+v", rep.Counts, rep.Ran)
+		}
+	})
+}
