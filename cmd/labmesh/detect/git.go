@@ -10,6 +10,7 @@ const gitThen = `git["']?(?:[\s,\[]+["']?(?:-C["']?[\s,]+\S+|--no-pager["']?))*[
 
 var (
 	gitReads = regexp.MustCompile(`^` + gitThen + `(ls-files|ls-tree|rev-parse|rev-list|describe|log|show|status|diff|grep|tag|branch|symbolic-ref|check-ignore|archive)\b`)
+	gitNames = regexp.MustCompile(`^` + gitThen + `(rev-parse|describe|log)\b`)
 	gitMakes = regexp.MustCompile(`^` + gitThen + `(init|clone)\b`)
 	// gitCalled ends where a command begins: in a string, or in a script.
 	gitCalled = regexp.MustCompile(`(["'(]|(^|[;&|]|\bif|\brun|!)\s*)$`)
@@ -19,8 +20,9 @@ var (
 	gitUnwanted = regexp.MustCompile(`^\s*(#|//|\*|assert not |self\.assertFalse)|tmp|[tT]emp`)
 )
 
-// asksGit reports whether a source seems to ask for the repository around it, and makes none of its own.
-func asksGit(text []byte) (asks bool) {
+// asksGit reports whether a source seems to ask for the repository around it, and makes none of its own. Code under test must ask
+// which commit it is: if it asks more, it is likely a tool for the repositories of others.
+func asksGit(text []byte, underTest bool) (asks bool) {
 	const reach = 200 // bytes of a command, and of the line before it
 	for at := 0; ; at += len("git") {
 		next := bytes.Index(text[at:], []byte("git"))
@@ -34,7 +36,7 @@ func asksGit(text []byte) (asks bool) {
 		case !makes && !gitReads.Match(after), !gitCalled.Match(before), gitUnwanted.Match(before):
 		case makes:
 			return false
-		default:
+		case !underTest || gitNames.Match(after):
 			asks = true
 		}
 	}

@@ -21,8 +21,11 @@ func TestSourcesThatAskForTheirRepositoryAreKnown(t *testing.T) {
 		`skipped = {".git", ".tox"}`:                           false,
 		`assert (tmp_path / ".git").is_dir()`:                  false,
 	} {
-		if asksGit([]byte(text)) != want {
+		if asksGit([]byte(text), false) != want {
 			t.Errorf("%s: want %t", text, want)
 		}
+	}
+	if !asksGit([]byte(`run("git describe")`), true) || asksGit([]byte(`run("git diff")`), true) {
+		t.Error("code under test is to count only where it asks which commit it is")
 	}
 }

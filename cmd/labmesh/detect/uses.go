@@ -58,12 +58,12 @@ func (p *Suite) Uses() Uses {
 		case ofTests.MatchString(file):
 			r.test(file, head(filepath.Join(p.Root, file)))
 		case p.Framework == suiterun.Go || path.Ext(file) == ".py" && isFile(filepath.Join(p.Root, path.Dir(file), "__init__.py")):
-			r.source(file, head(filepath.Join(p.Root, file)))
+			r.source(file, head(filepath.Join(p.Root, file)), true)
 		}
 	}
 	for _, script := range r.Paths {
 		if ext := path.Ext(script.Name); filepath.IsLocal(script.Name) && (ext == ".sh" || ext == ".py" || ext == "") {
-			r.source(script.Name, head(filepath.Join(p.Root, script.Name)))
+			r.source(script.Name, head(filepath.Join(p.Root, script.Name)), false)
 		}
 	}
 	return r.Uses
@@ -122,13 +122,13 @@ func (r *reader) test(file string, text []byte) {
 			r.look(file, string(m[1]))
 		}
 	}
-	r.source(file, text)
+	r.source(file, text, false)
 }
 
 // source reads a file that tests may run.
-func (r *reader) source(file string, text []byte) {
+func (r *reader) source(file string, text []byte, underTest bool) {
 	for _, name := range variablesIn(text) {
-		if !r.seen["$"+name] && (ofTests.MatchString(file) || !ofDesk.MatchString(name)) {
+		if !r.seen["$"+name] && (!underTest || !ofDesk.MatchString(name)) {
 			r.seen["$"+name], r.Variables = true, append(r.Variables, Use{name, file})
 		}
 	}
@@ -140,7 +140,7 @@ func (r *reader) source(file string, text []byte) {
 			r.glob(file, path.Join(path.Dir(file), strings.TrimPrefix(strings.Trim(pattern, "\"`"), "all:")))
 		}
 	}
-	if r.Git == "" && asksGit(text) {
+	if r.Git == "" && asksGit(text, underTest) {
 		r.Git = file
 	}
 }
