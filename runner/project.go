@@ -42,8 +42,28 @@ func searched(a worker.Attempt, env []string) []string {
 	return env
 }
 
-// plainPath can stand anywhere in a line for a shell.
-var plainPath = regexp.MustCompile(`^[\w./+@-]+$`)
+var (
+	plainPath      = regexp.MustCompile(`^[\w./+@-]+$`)                                                       // it can stand anywhere in a line for a shell
+	coverageReport = regexp.MustCompile(`^(--cov-report=)?(xml|html|json|lcov|annotate|markdown(-append)?):`) // it is written at home
+	beforePath     = regexp.MustCompile(`(^|[^\w.-]|-[IL])$`)
+	restOfPath     = regexp.MustCompile(`^(/[^\s"':,;]*)?([\s"':,;]|$)`)
+)
+
+// moved is text with the paths below one directory in another, where that has them. What a test writes there would be lost.
+func moved(text, from, to string) string {
+	has := func(rest string) bool { _, err := os.Lstat(to + rest); return err == nil }
+	parts := strings.Split(text, from)
+	var out strings.Builder
+	out.WriteString(parts[0])
+	for i, after := range parts[1:] {
+		if m := restOfPath.FindStringSubmatch(after); m != nil && beforePath.MatchString(parts[i]) && (has(m[1]) || has(after)) {
+			out.WriteString(to + after)
+		} else {
+			out.WriteString(from + after)
+		}
+	}
+	return out.String()
+}
 
 // fromHome has the arguments and variables of a chunk name the work directory where they name [labmesh.HomeVariable], unless this
 // machine has that too: it may hold what was not sent, or be where results are to go.
@@ -52,15 +72,11 @@ func fromHome(a worker.Attempt, conf suite.Config) (worker.Attempt, suite.Config
 	if _, err := os.ReadDir(home); err == nil || !filepath.IsAbs(home) {
 		return a, conf
 	}
-	named, err := regexp.Compile(`(^|[^\w.-]|-[IL])` + regexp.QuoteMeta(home) + `([/\s"':,;]|$)`)
-	if err != nil {
-		return a, conf // it is no text
-	}
-	move := func(text string) string {
-		return named.ReplaceAllString(text, "${1}"+strings.ReplaceAll(a.Work(), "$", "$$")+"${2}")
-	}
+	move := func(text string) string { return moved(text, home, a.Work()) }
 	for i, arg := range conf.Args {
-		conf.Args[i] = move(arg)
+		if !coverageReport.MatchString(arg) {
+			conf.Args[i] = move(arg)
+		}
 	}
 	for i, word := range conf.Command {
 		if plainPath.MatchString(a.Work()) || !strings.ContainsAny(word, " \t\n") {
@@ -71,7 +87,7 @@ func fromHome(a worker.Attempt, conf suite.Config) (worker.Attempt, suite.Config
 	spec.Env = maps.Clone(spec.Env)
 	for name, value := range spec.Env {
 		if name != "VIRTUAL_ENV" {
-			spec.Env[name] = move(move(value)) // of two in a list, one takes the colon of the other
+			spec.Env[name] = move(value)
 		}
 	}
 	a.Task.Spec = &spec

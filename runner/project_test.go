@@ -35,8 +35,9 @@ func TestTestsSearchDirectoriesOfTheirProject(t *testing.T) {
 func TestPathsFromHomeLeadToTheCopyWhereAWorkerLacksThem(t *testing.T) {
 	t.Parallel()
 	home := filepath.Join(t.TempDir(), "p+")
-	env := map[string]string{labmesh.HomeVariable: home, "DATA": home + ":" + home + "/a", "OTHER": home + "2 /mnt" + home}
-	asserts(t, ":", `assert env["DATA"] == f"{here}:{here}/a" and here not in env["OTHER"] and f"--junit-prefix={here}/b" in sys.argv`, env, "--junit-prefix="+home+"/b")
+	env := map[string]string{labmesh.HomeVariable: home, "DATA": home + ":" + home + "/a", "OTHER": home + "2 /mnt" + home + " " + home + "/new"}
+	asserts(t, "touch a 'b c'", `assert env["DATA"] == f"{here}:{here}/a" and here not in env["OTHER"] and [one for one in sys.argv if here in one] == [f"--junit-prefix={here}/b c"]`,
+		env, "--junit-prefix="+home+"/b c", "--junit-prefix", "xml:"+home+"/a")
 	must.Do(t, os.Mkdir(home, 0o700))
 	asserts(t, ":", `assert here not in env["DATA"]`, env)
 }

@@ -21,6 +21,7 @@ const (
 var (
 	noModule = regexp.MustCompile(`No module named '(\w+)([\w.]*)`)
 	lacked   = regexp.MustCompile(`No module named '(\w+)'|"([\w.+-]+)": executable file not found|([\w.+-]+): command not found`)
+	noPath   = regexp.MustCompile(`No such file or directory: '(/[^']+)'| (/[^\s:]+)(?:: no such file| does not exist)`)
 	noFile   = regexp.MustCompile(`\b(FileNotFoundError|TemplateNotFound|TemplateDoesNotExist|could not collect)\b`)
 	gitSaid  = regexp.MustCompile(`\bgit\b.*(exit status|exit code|returncode=) ?128|fatal: (bad object|unable to read [0-9a-f]{40})`) // as where there is no repository, or its outline
 )
@@ -68,6 +69,11 @@ func (h *hinter) of(message string) (lines []string) {
 	if m := lacked.FindStringSubmatch(junit.Reason(message)); m != nil && len(all) == 0 {
 		if how := h.has.brings(strings.Join(m[1:], ""), m[1] != ""); how != "" {
 			all = append(all, "the worker lacks "+strings.Join(m[1:], "")+", and "+how)
+		}
+	}
+	if m := noPath.FindStringSubmatch(junit.Reason(message)); m != nil && len(all) == 0 {
+		if name := strings.Join(m[1:], ""); present("/", name) == name && !fixedPath.MatchString(name) {
+			all = append(all, printable(name)+" is on this machine, and not on that worker: name it by a relative path within what is sent, or choose workers by --tag")
 		}
 	}
 	if len(all) == 0 && noFile.MatchString(message) {

@@ -82,6 +82,9 @@ func (r *testRun) outline(file string) func(error) {
 	if file == "" {
 		return nil
 	}
+	if top := detect.Above(r.p.Root, ".git"); top != "" && top != r.p.Root {
+		r.a.note("labmesh: %s asks git, and the repository is above what is sent: --bundle %s", printable(file), printable(shellWord(top)))
+	}
 	return func(failed error) {
 		if failed != nil {
 			r.a.note("labmesh: %s asks git, and the repository stays here: %s; --include .git sends it", printable(file), printable(failed.Error()))

@@ -122,6 +122,7 @@ func TestHintsNameAFlagThatHelps(t *testing.T) {
 		"away not found":                                                "--include away/",
 		"No module named 'ext'":                                         "--include gen/lib",
 		"No module named 'torch'":                                       "--requirements installs it on the workers",
+		"FileNotFoundError: No such file or directory: '/usr'":          "by --tag",
 		"no required module provides package ex.org/m/gen; to add it:":  "--include gen",
 		"No such file or directory: 'logs/b.log'":                       "--include 'logs/*'",
 		"No such file or directory: '.git/objects'":                     "--include .git",
