@@ -28,14 +28,19 @@ const (
 
 var (
 	// missingSign is in lines about files and modules that are not there.
-	missingSign = regexp.MustCompile(`(?i)no such file|not found|(cannot|can't|could not|couldn't|unable to) (find|open|import|load|read|resolve|detect version)|(does not|doesn't) exist|no module named|ENOENT|no required module|is not in std|not a git repository|there is no |where (False = .*)?(exists|is_?file|is_?dir)\b`)
+	missingSign = regexp.MustCompile(`(?i)no such file|not found|\bmissing(:| \D|\.?\s*$)|(cannot|can't|could not|couldn't|unable to) (find|open|import|load|read|resolve|detect version)|(does not|doesn't) exist|no module named|ENOENT|no required module|is not in std|not a git repository|there is no |where (False = .*)?(exists|is_?file|is_?dir)\b`)
 	// wholeName is a path that may have blanks and brackets: in quotes, or as Go and C name it before the error.
 	wholeName   = regexp.MustCompile(`'([^']+)'|"([^"]+)"|([^:]+): [nN]o such file`)
 	goCall      = regexp.MustCompile(`^\s*((open|l?stat|fork/exec) )?`)
-	importName  = regexp.MustCompile(`cannot import name '(\w+)' from '([\w.]+)'`)
+	importName  = regexp.MustCompile(`cannot import name '(\w+)' from (?:partially initialized module )?'([\w.]+)'`)
+	linkedName  = regexp.MustCompile(`cannot find -l([\w+-]+)`)
+	linePlace   = regexp.MustCompile(`^\s*\S+\.go:\d+:`)
 	versionSign = regexp.MustCompile(`(?i)unable to detect version|setuptools[-_]scm`)
 	quotedEnd   = regexp.MustCompile(`(\\r)?\\n`) // of a line, in what a test quotes of the output of a program
 )
+
+// moduleEnds are what the file of a module has after its name.
+var moduleEnds = []string{"", ".py", ".so", ".js"}
 
 // noteMissing says which files that a failure speaks of are here and were not
 // sent, and the flag that brings them.
@@ -102,10 +107,13 @@ func missingWords(texts []string) (words []string) {
 			if m := importName.FindStringSubmatch(line); m != nil {
 				words = append(words, m[2]+"."+m[1])
 			}
+			if m := linkedName.FindStringSubmatch(line); m != nil {
+				words = append(words, "lib"+m[1], "lib"+m[1]+".a")
+			}
 			if versionSign.MatchString(line) {
 				words = append(words, ".git")
 			}
-			line = quotedEnd.ReplaceAllString(line, " ")
+			line = quotedEnd.ReplaceAllString(linePlace.ReplaceAllString(line, ""), " ")
 			for _, m := range wholeName.FindAllStringSubmatch(strings.ReplaceAll(line, "n't ", " "), -1) {
 				words = append(words, goCall.ReplaceAllString(strings.Join(m[1:], ""), ""))
 			}
@@ -119,7 +127,7 @@ func missingWords(texts []string) (words []string) {
 // missing are lines for people about those of the words that are paths or modules
 // here, and were not where the program looked.
 func (s *shipping) missing(cwd string, words []string) (lines []string) {
-	byName, module := map[string][]string{}, detect.ModuleIn(s.root)
+	byName, module := map[string][]string{}, detect.ModuleIn(cmp.Or(detect.Above(cwd, "go.mod"), s.root))
 	for _, p := range s.leftOut {
 		p = strings.TrimSuffix(p, "/")
 		byName[path.Base(p)] = append(byName[path.Base(p)], p)
@@ -171,7 +179,7 @@ func (s *shipping) leftHere(byName map[string][]string, looked string) string {
 	for i := range parts {
 		for j := len(parts); j > i; j-- {
 			known, rest := strings.Join(parts[i:j], "/"), strings.Join(parts[j:], "/")
-			for _, end := range []string{"", ".py"} {
+			for _, end := range moduleEnds {
 				for _, p := range byName[path.Base(known)+end] {
 					whole := p == known+end || i == 0 && looked[0] != '/' && strings.HasSuffix(p, "/"+known+end)
 					if full := path.Join(p, rest); whole && (rest == "" || present(s.root, full) != "") {
@@ -265,9 +273,9 @@ func (s *shipping) outside(cwd, looked string) string {
 	return ""
 }
 
-// present is the path below dir of a file, a directory or a Python module, or "".
+// present is the path below dir of a file, a directory or a module, or "".
 func present(dir, name string) string {
-	for _, end := range []string{"", ".py"} {
+	for _, end := range moduleEnds {
 		if _, err := os.Lstat(filepath.Join(dir, name+end)); err == nil {
 			return name + end
 		}

@@ -7,13 +7,13 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/labmesh/labmesh"
-	"github.com/labmesh/labmesh/suite"
 )
 
-// skippedFor has what a test lacks, in the usual words for skipping it.
-var skippedFor = regexp.MustCompile(`(?im)No module named '(\w+)'|"([\w.+-]+)": executable file not found|` +
+// failedFor has the module or program that a test lacks.
+var failedFor = regexp.MustCompile(`No module named '(\w+)'|"([\w.+-]+)": executable file not found|([\w.+-]+): command not found`)
+
+// skippedFor has it also in the usual words for skipping it.
+var skippedFor = regexp.MustCompile(`(?im)` + failedFor.String() + `|` +
 	`\b(\w[\w.+-]+)["'` + "`" + `]?(?: (?:binary|command|executable|module|package))?(?: is)? (?:not (?:found|installed|available|[io]n (?:the )?\$?PATH)|required|missing)\b|` +
 	`\b(?:requires|needs|no|missing) ["'` + "`" + `]?(\w[\w+-]+)["'` + "`" + `]?(?: installed| found| available)?\.?$`)
 
@@ -41,23 +41,12 @@ func (h equipment) brings(name string, module bool) string {
 	return ""
 }
 
-// skips are hints for tests that may run here, and that the workers skipped for something that they lack.
-func (h equipment) skips(results []suite.Result) (lines []string) {
-	reasons, names := map[string]bool{}, map[string]bool{}
-	for i := range results {
-		r := &results[i]
-		why := cmp.Or(r.Case.Skipped, r.Last().Message)
-		if r.Verdict != labmesh.TestSkipped || reasons[why] {
-			continue
-		}
-		if reasons[why] = true; len(reasons) > failuresRead || len(lines) == leftShown {
-			break
-		}
-		for _, m := range skippedFor.FindAllStringSubmatch(why, -1) {
-			name := strings.Join(m[1:], "")
-			if how := h.brings(name, m[1] != ""); how != "" && !names[name] {
-				names[name], lines = true, append(lines, printable(r.Case.ID)+" was skipped for "+name+", and "+how)
-			}
+// lacked are hints for the names that an expression finds in a text. Its first group is for modules alone.
+func (h equipment) lacked(names *regexp.Regexp, text string) (lines []string) {
+	for _, m := range names.FindAllStringSubmatch(text, -1) {
+		name := strings.Join(m[1:], "")
+		if how := h.brings(name, m[1] != ""); how != "" {
+			lines = append(lines, "the worker seems to lack "+name+", and "+how)
 		}
 	}
 	return lines

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -8,8 +9,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/cmd/labmesh/detect"
+	"github.com/labmesh/labmesh/content/pack"
 	"github.com/labmesh/labmesh/junit"
+	"github.com/labmesh/labmesh/suite"
 )
 
 // Limits on looking for a module that is in the suite and is not found.
@@ -19,11 +23,11 @@ const (
 )
 
 var (
-	noModule = regexp.MustCompile(`No module named '(\w+)([\w.]*)`)
-	lacked   = regexp.MustCompile(`No module named '(\w+)'|"([\w.+-]+)": executable file not found|([\w.+-]+): command not found`)
-	noPath   = regexp.MustCompile(`No such file or directory: '(/[^']+)'| (/[^\s:]+)(?:: no such file| does not exist)`)
-	noFile   = regexp.MustCompile(`\b(FileNotFoundError|TemplateNotFound|TemplateDoesNotExist|could not collect)\b`)
-	gitSaid  = regexp.MustCompile(`\bgit\b.*(exit status|exit code|returncode=) ?128|fatal: (bad object|unable to read [0-9a-f]{40})`) // as where there is no repository, or its outline
+	noModule  = regexp.MustCompile(`No module named '(\w+)([\w.]*)`)
+	noLibrary = regexp.MustCompile(` (lib[\w+.-]+): cannot open shared object file`)
+	noPath    = regexp.MustCompile(`No such file or directory: '(/[^']+)'| (/[^\s:]+)(?:: no such file| does not exist)`)
+	noFile    = regexp.MustCompile(`\b(FileNotFoundError|TemplateNotFound|TemplateDoesNotExist|could not collect)\b`)
+	gitSaid   = regexp.MustCompile(`\bgit\b.*(exit status|exit code|returncode=) ?128|fatal: (bad object|unable to read [0-9a-f]{40})`) // as where there is no repository, or its outline
 )
 
 // hinter says what would have helped a failure, each thing once.
@@ -44,41 +48,14 @@ func newHinter(s *shipping, stays func(string) bool) *hinter {
 }
 
 // of are hints for the message of a failure that have not been given yet.
-func (h *hinter) of(message string) (lines []string) {
+func (h *hinter) of(message string) []string {
 	if h.ship.root == "" {
 		return nil
 	}
-	words := missingWords([]string{message})
-	nobody := strings.Contains(message, "git config --global user.email")
-	if gitSaid.MatchString(message) && !nobody {
-		words = append(words, ".git")
-	}
-	all := h.ship.missing(h.here, words)
-	if nobody {
-		all = append(all, "git knows no user on that worker: set user.name and user.email there, by git config --system")
-	}
-	for _, m := range noModule.FindAllStringSubmatch(message, -1) {
-		if dir := holds(h.ship.root, m[1]); dir != "" && len(all) == 0 && present(h.ship.root, filepath.Join(dir, m[1], strings.ReplaceAll(m[2], ".", "/"))) != "" {
-			if within(dir, h.ship.leftOut) {
-				all = append(all, m[1]+" is in "+printable(dir)+": "+h.ship.bring(dir))
-				continue
-			}
-			all = append(all, m[1]+" is in "+printable(dir)+", where Python did not look there: --env PYTHONPATH="+printable(shellWord(dir)))
-		}
-	}
-	if m := lacked.FindStringSubmatch(junit.Reason(message)); m != nil && len(all) == 0 {
-		if how := h.has.brings(strings.Join(m[1:], ""), m[1] != ""); how != "" {
-			all = append(all, "the worker lacks "+strings.Join(m[1:], "")+", and "+how)
-		}
-	}
-	if m := noPath.FindStringSubmatch(junit.Reason(message)); m != nil && len(all) == 0 {
-		if name := strings.Join(m[1:], ""); present("/", name) == name && !fixedPath.MatchString(name) {
-			all = append(all, printable(name)+" is on this machine, and not on that worker: name it by a relative path within what is sent, or choose workers by --tag")
-		}
-	}
-	if len(all) == 0 && noFile.MatchString(message) {
-		if name := detect.InPackage(h.ship.root, h.ship.leftOut); name != "" {
-			all = append(all, "it may look for a file of the package: "+h.ship.bring(name))
+	var all []string
+	for _, find := range []func(string) []string{h.library, h.unsent, h.module, h.ofMachine, h.ofPackage} {
+		if all = find(message); len(all) > 0 {
+			break
 		}
 	}
 	for _, name := range variableWord.FindAllString(message, -1) {
@@ -86,6 +63,11 @@ func (h *hinter) of(message string) (lines []string) {
 			all = append(all, bringVariable(name))
 		}
 	}
+	return h.fresh(all)
+}
+
+// fresh are those of some hints that have not been given yet.
+func (h *hinter) fresh(all []string) (lines []string) {
 	for _, line := range all {
 		if !slices.Contains(h.shown, line) && len(lines) < missingShown {
 			h.shown, lines = append(h.shown, line), append(lines, line)
@@ -94,7 +76,97 @@ func (h *hinter) of(message string) (lines []string) {
 	return lines
 }
 
-// holds is the directory below root, as seen from there, that has a module of this name; "" where there is none, or it is root itself.
+// ofSkips are hints for tests that may run here, and that the workers skipped for a file or a program.
+func (h *hinter) ofSkips(results []suite.Result) (lines []string) {
+	reasons := map[string]bool{}
+	for i := range results {
+		r := &results[i]
+		if r.Verdict != labmesh.TestSkipped || h.ship.root == "" {
+			continue
+		}
+		why := cmp.Or(r.Case.Skipped, r.Last().Message)
+		if reasons[why] {
+			continue
+		}
+		if reasons[why] = true; len(reasons) > failuresRead || len(lines) >= leftShown {
+			break
+		}
+		for _, line := range h.fresh(append(h.unsent(why), h.has.lacked(skippedFor, why)...)) {
+			lines = append(lines, printable(r.Case.ID)+" was skipped: "+line)
+		}
+	}
+	return lines
+}
+
+// unsent are files that a message misses, and that stayed here.
+func (h *hinter) unsent(message string) []string {
+	if strings.Contains(message, "git config --global user.email") {
+		return []string{"git knows no user on that worker: set user.name and user.email there, by git config --system"}
+	}
+	words := missingWords([]string{message})
+	if gitSaid.MatchString(message) {
+		words = append(words, ".git")
+	}
+	if len(words) == 0 {
+		return nil
+	}
+	return h.ship.missing(h.here, words)
+}
+
+// library is a shared library of the project. Programs that CMake has built look for it by the path that it has here.
+func (h *hinter) library(message string) []string {
+	m := noLibrary.FindStringSubmatch(message)
+	if m == nil {
+		return nil
+	}
+	dir := holds(h.ship.root, m[1])
+	if dir == "" {
+		return nil
+	}
+	flags := "--env " + printable(shellWord(labmesh.SearchVariable+"LD_LIBRARY_PATH="+dir+":"+labmesh.SearchRest))
+	if within(dir+"/"+m[1], h.ship.leftOut) {
+		return []string{printable(dir+"/"+m[1]) + " is here and was not sent: " + includeFlag(pack.Literal(dir)+"/*.so*") + " " + flags}
+	}
+	return []string{m[1] + " is in " + printable(dir) + ": " + flags}
+}
+
+// module is one of Python that is elsewhere in the project.
+func (h *hinter) module(message string) []string {
+	for _, m := range noModule.FindAllStringSubmatch(message, -1) {
+		switch dir := holds(h.ship.root, m[1]); {
+		case dir == "" || present(h.ship.root, filepath.Join(dir, m[1], strings.ReplaceAll(m[2], ".", "/"))) == "":
+		case within(dir, h.ship.leftOut):
+			return []string{m[1] + " is in " + printable(dir) + ": " + h.ship.bring(dir)}
+		default:
+			return []string{m[1] + " is in " + printable(dir) + ", where Python did not look there: --env PYTHONPATH=" + printable(shellWord(dir))}
+		}
+	}
+	return nil
+}
+
+// ofMachine is what this machine has besides the project.
+func (h *hinter) ofMachine(message string) []string {
+	reason := junit.Reason(message)
+	if m := noPath.FindStringSubmatch(reason); m != nil {
+		if name := strings.Join(m[1:], ""); present("/", name) == name && !fixedPath.MatchString(name) {
+			return []string{printable(name) + " is on this machine, and not on that worker: name it by a relative path within what is sent, or choose workers by --tag"}
+		}
+	}
+	return h.has.lacked(failedFor, reason)
+}
+
+// ofPackage is a guess where a file is missed under a name that tells nothing.
+func (h *hinter) ofPackage(message string) []string {
+	if !noFile.MatchString(message) {
+		return nil
+	}
+	if name := detect.InPackage(h.ship.root, h.ship.leftOut); name != "" {
+		return []string{"it may look for a file of the package: " + h.ship.bring(name)}
+	}
+	return nil
+}
+
+// holds is the directory below root, as seen from there, that has a module or library of this name; "" where there is none, or it is root itself.
 func holds(root, module string) (found string) {
 	looked := 0
 	_ = filepath.WalkDir(root, func(at string, d fs.DirEntry, err error) error { // what cannot be read holds none
@@ -105,7 +177,7 @@ func holds(root, module string) (found string) {
 			return nil
 		case looked > modulesLooked:
 			return filepath.SkipAll
-		case d.Name() == module && d.IsDir() || d.Name() == module+".py" && !d.IsDir():
+		case d.Name() == module && (d.IsDir() || strings.Contains(module, ".so")) || d.Name() == module+".py" && !d.IsDir():
 			if found = filepath.ToSlash(filepath.Dir(rel)); found == "." {
 				found = ""
 			}

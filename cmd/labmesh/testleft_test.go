@@ -89,16 +89,17 @@ func TestSearchPathsInTheProjectGoAlong(t *testing.T) {
 
 func TestASkipForWhatThisMachineHasGetsAHint(t *testing.T) {
 	t.Parallel()
-	root := tree(t, map[string]string{"bin/dot": "", "bin/file": "", "site/torch/__init__.py": ""})
+	root := tree(t, map[string]string{"m.pt": "", "bin/dot": "", "bin/file": "", "site/torch/__init__.py": ""})
 	must.Do(t, os.Chmod(root+"/bin/dot", 0o700))
 	must.Do(t, os.Chmod(root+"/bin/file", 0o700))
 	for why, want := range map[string]string{
-		"could not import 'torch': No module named 'torch'": "--requirements", "requires torch": "--requirements",
+		"could not import 'torch': No module named 'torch'": "--requirements", "requires torch": "--requirements", "m.pt is missing": "--include m.pt",
 		`exec: "dot": executable file not found in $PATH`: "PATH", "`dot` binary is not installed": "PATH",
 		"No module named 'dot'": "", "requires torch 3 or later": "", "file not found": "", "No module named 'torch.xla'": "",
 	} {
 		skipped := suite.Result{Verdict: labmesh.TestSkipped, Runs: []suite.Run{{TestCase: labmesh.TestCase{Message: why}}}}
-		got := equipment{[]string{root + "/bin"}, []string{root + "/site"}}.skips([]suite.Result{skipped, skipped})
+		h := hinter{ship: &shipping{root: root, leftOut: []string{"m.pt"}}, here: root, has: equipment{[]string{root + "/bin"}, []string{root + "/site"}}}
+		got := h.ofSkips([]suite.Result{skipped, skipped})
 		if len(got) != min(len(want), 1) || !strings.Contains(strings.Join(got, ""), want) {
 			t.Errorf("%s: %q", why, got)
 		}
@@ -108,7 +109,7 @@ func TestASkipForWhatThisMachineHasGetsAHint(t *testing.T) {
 func TestHintsNameAFlagThatHelps(t *testing.T) {
 	t.Parallel()
 	root := tree(t, map[string]string{"go.mod": "module ex.org/m\n", "gen/a.go": "", "logs/a.log": "", ".git/objects/a": "",
-		"my a[1].pt": "", "data/1.csv": "", "data/2.csv": "", "data/3.csv": "", "gen/lib/ext.py": ""})
+		"my a[1].pt": "", "data/1.csv": "", "data/2.csv": "", "data/3.csv": "", "gen/lib/ext.py": "", "gen/lib/libq.so.1": "", "gen/b.js": "", "libr.a": ""})
 	for link, target := range map[string]string{"sent.go": "gen/a.go", "kept.go": "gen/a.go", "away": t.TempDir()} {
 		must.Do(t, os.Symlink(target, filepath.Join(root, link)))
 	}
@@ -123,12 +124,15 @@ func TestHintsNameAFlagThatHelps(t *testing.T) {
 		"No module named 'ext'":                                         "--include gen/lib",
 		"No module named 'torch'":                                       "--requirements installs it on the workers",
 		"FileNotFoundError: No such file or directory: '/usr'":          "by --tag",
+		"t: libq.so.1: cannot open shared object file":                  "--include 'gen/lib/*.so*' --env MESH_TEST_LD_LIBRARY_PATH=gen/lib:...",
+		"ld: cannot find -lr":                                           "--include libr.a",
+		"Cannot find module '../gen/b'":                                 "--include gen/b.js",
 		"no required module provides package ex.org/m/gen; to add it:":  "--include gen",
 		"No such file or directory: 'logs/b.log'":                       "--include 'logs/*'",
 		"No such file or directory: '.git/objects'":                     "--include .git",
 		"'git commit' returned non-zero exit status 128.\n git config --global user.email": "git config --system",
 	} {
-		h := hinter{ship: &shipping{root: root, leftOut: []string{"gen/", "logs/a.log", ".git/", "my a[1].pt", "data/", "kept.go", "away"}}, here: root,
+		h := hinter{ship: &shipping{root: root, leftOut: []string{"gen/", "logs/a.log", ".git/", "my a[1].pt", "data/", "kept.go", "away", "libr.a"}}, here: root,
 			has: equipment{modules: []string{tree(t, map[string]string{"torch.py": ""})}}}
 		if got := h.of(message); len(got) != 1 || !strings.HasSuffix(got[0], want) {
 			t.Errorf("%s: %q", message, got)

@@ -47,7 +47,7 @@ func (r *testRun) report(rep *suiterun.Report, ok bool, files []brought, covered
 	if len(p.Ship) > 0 && missesFiles(rep) {
 		fmt.Fprintf(&page, "Only %s went to the workers, as this is no git work tree: `--bundle .` takes all of this directory along.\n", shorten(strings.Join(p.Sent(), ", "), 3*cellCharsMax))
 	}
-	for _, line := range r.here.skips(rep.Results) {
+	for _, line := range page.hints.ofSkips(rep.Results) {
 		page.advise(line)
 	}
 	page.names("flaky: it passed after it had failed", func(r *suite.Result) bool { return r.Flaky })
