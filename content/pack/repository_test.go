@@ -113,10 +113,10 @@ func TestALinkByTheWholePathLeadsIntoTheCopy(t *testing.T) {
 
 func TestALinkThatIsNamedAsADirectoryIsFollowed(t *testing.T) {
 	t.Parallel()
-	away := write(t, t.TempDir(), map[string]string{"x": "1", ".env": "2"})
+	away := write(t, t.TempDir(), map[string]string{"x": "1", ".env": "2", "sub/a.key": "3", "b.raw": "4"})
 	root := write(t, t.TempDir(), map[string]string{"a/d[1]": "-> " + away, "other": "-> " + away, "up": "-> .."})
 	var private []string
-	got := packed(t, root, pack.Options{Rules: []string{`!a/d\[1]/`, "!other", "!up/", "!*/"}, Refused: func(string, error) {}, Private: func(p string) { private = append(private, p) }})
+	got := packed(t, root, pack.Options{Rules: []string{`!a/d\[1]/`, "!other", "!up/", "!*/", "*.key", "*.raw"}, Refused: func(string, error) {}, Private: func(p string) { private = append(private, p) }})
 	if !slices.Equal(got, []string{"a/d[1]/.env", "a/d[1]/x"}) || len(private) != 1 {
 		t.Errorf("%q, of which %q are private", got, private)
 	}

@@ -86,7 +86,7 @@ func (t *trees) survey(ctx context.Context, dir string, opts Options) error {
 		}
 	}
 	if main.ignore != nil {
-		main.ignore.unused(opts)
+		defer main.ignore.unused(opts)
 		if err := t.repository(ctx, main.ignore, opts); err != nil {
 			return err
 		}
@@ -100,6 +100,9 @@ func (t *trees) survey(ctx context.Context, dir string, opts Options) error {
 			continue
 		}
 		if err == nil {
+			if w.around = main.ignore; w.around != nil {
+				w.around.allow(at)
+			}
 			err = w.dir(".", asGit)
 		}
 		if err != nil {
@@ -173,6 +176,7 @@ type walker struct {
 	at     string // where it is in the tree
 	opts   Options
 	ignore *ignore         // nil: nothing is
+	around *ignore         // of the tree that a further directory is put into, if any
 	done   map[string]bool // directories that were packed: paths may lie in one another
 }
 
@@ -275,6 +279,8 @@ func (w *walker) child(name string, d fs.DirEntry, in fate) error {
 		take, below = w.ignore != nil && w.ignore.wantsGit(name), taken
 	case w.ignore != nil:
 		take, below, named = w.ignore.decide(name, d.IsDir(), in)
+	case w.around != nil:
+		take, _, named = w.around.decide(w.path(name), d.IsDir(), taken)
 	}
 	if take && !named && d.IsDir() && w.ofNode(name) {
 		take = false
