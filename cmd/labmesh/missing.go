@@ -208,7 +208,7 @@ func (s *shipping) above(byName map[string][]string, cwd, looked string) string 
 
 // linkedTo is what stayed here, and a link that was sent leads to; else "".
 func (s *shipping) linkedTo(looked string) string {
-	if _, target := s.behindLink(looked); within(target, s.leftOut) {
+	if _, target := s.behindLink(looked); target != "" && within(target, s.leftOut) {
 		return target
 	}
 	return ""

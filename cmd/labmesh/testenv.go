@@ -121,7 +121,7 @@ func tellOfHere(cfg *suiterun.Config, here *detect.Project) {
 
 // stackThere gives tests as much stack as they have here, where that is more than usual: programs in Fortran often need it.
 func stackThere(task *labmesh.Spec) {
-	const usual = 8 << 20
+	const usual = 16 << 20 // on some build servers; elsewhere half of it
 	var limit syscall.Rlimit
 	switch err := syscall.Getrlimit(syscall.RLIMIT_STACK, &limit); {
 	case err != nil || limit.Cur <= usual:

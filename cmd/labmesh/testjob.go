@@ -71,6 +71,8 @@ func (r *testRun) resume(ctx context.Context, spec labmesh.Spec, job suiterun.Jo
 	job.Task.StartAfter, job.Task.Deadline = time.Time{}, time.Time{}       // and these with each try, where they are given as durations
 	delete(job.Task.Env, labmesh.RootVariable)
 	delete(job.Task.Env, suiterun.PytestAt)
+	delete(job.Task.Env, suiterun.HomeHas)
+	job.Task.Bundle = r.files
 	same, err := json.Marshal([]any{r.f.resume, spec.Name, job})
 	if err != nil {
 		return api.SubmitReply{}, fmt.Errorf("encode the suite: %w", err)

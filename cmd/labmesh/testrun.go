@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -24,6 +25,7 @@ type testRun struct {
 	f      *testFlags
 	p      testPlan
 	listed *suite.Quarantine // nil where only a part of the suite is run, or its ids may be hidden
+	files  string            // for --resume, the id of its bundle without an outline: that differs from clone to clone
 
 	stays func(variable string) bool // whether it is set here and was not sent; nil for a suite that is only followed
 	here  equipment
@@ -42,10 +44,13 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	asking.Go(func() { commit = withRepository(gitLabels(p.Root), p.Root) })
 	uses := p.Uses()
 	var built []string
-	id, stats, err := f.ship.send(ctx, a, c, p.Root, client.BundleOptions{
-		Paths: p.Ship, Beside: p.Beside, Rules: p.Asked, Built: p.Built, TookBuilt: func(name string) { built = append(built, name) },
-		Outline: r.outline(uses.Git),
-	})
+	opts := client.BundleOptions{Paths: p.Ship, Beside: p.Beside, Rules: p.Asked, Built: p.Built}
+	plain := opts
+	opts.Outline, opts.TookBuilt = r.outline(uses.Git), func(name string) { built = append(built, name) }
+	id, stats, err := f.ship.send(ctx, a, c, p.Root, opts)
+	if r.files = id; err == nil && f.resume != "" && opts.Outline != nil {
+		r.files, _, err = f.ship.send(ctx, newApp(nil, io.Discard, io.Discard, a.lookup), c, p.Root, plain)
+	}
 	asking.Wait()
 	if err != nil {
 		return fmt.Errorf("take %s to the mesh: %w", p.Root, err)

@@ -20,6 +20,9 @@ func (r *testRun) searchThere(task *labmesh.Spec) {
 			continue
 		}
 		list, left := searchList(r.a.getenv(name), r.p.Root), r.f.ship.leftOut
+		if sent := r.p.Sent(); sent != nil { // the root may be a home directory
+			list = slices.DeleteFunc(list, func(dir string) bool { return dir != labmesh.SearchRest && !within(dir, sent) })
+		}
 		if len(list) > 1 {
 			setUnlessGiven(task, labmesh.SearchVariable+name, strings.Join(list, ":")) // also what stays here: a --setup may make it
 		}

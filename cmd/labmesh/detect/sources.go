@@ -75,7 +75,7 @@ type Project struct {
 	Built []string
 	// Installed is empty where anything is Built: then that of the workers counts.
 	Installed Installed
-	// Packages are the directories of all that is installed here.
+	// Packages are the directories of all that is installed here, also for development.
 	Packages []string
 	// Python is the version of the interpreter here, as 3.12; "" where it is not known.
 	Python string
@@ -121,7 +121,8 @@ func (p *Suite) Project(ctx context.Context) Project {
 	if len(built) > 0 {
 		added = Installed{}
 	}
-	return Project{dirs, built, added, installed, versionOf(seen)}
+	others := slices.DeleteFunc(slices.Clone(seen), func(dir string) bool { return ofPython.MatchString(dir) || isSource(p.Root, dir) })
+	return Project{dirs, built, added, slices.Concat(installed, others), versionOf(seen)}
 }
 
 // builtElsewhere is a package of dir that has compiled modules where it is installed, and none in dir; "" where there is none.

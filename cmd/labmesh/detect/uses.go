@@ -19,8 +19,9 @@ import (
 const pathsMax = 5000
 
 var (
-	ofTests  = regexp.MustCompile(`(?i)(test|spec|settings).*\.(py|go|[cm]?[jt]sx?|rb|php|rs|java|cc?|cpp|r|sh|bash)$|\.bats$`)
-	testFile = regexp.MustCompile(`^test_.*\.py$|_test\.(py|go)$`)
+	ofTests       = regexp.MustCompile(`(?i)(test|spec|settings).*\.(py|go|[cm]?[jt]sx?|rb|php|rs|java|cc?|cpp|r|sh|bash)$|\.bats$`)
+	surelyOfTests = regexp.MustCompile(`(^|[^a-z])(conf|unit)?(tests?|testing|testutils?|specs?)[^a-z]|Test|\.bats$`) // unlike inspect.py
+	testFile      = regexp.MustCompile(`^test_.*\.py$|_test\.(py|go)$`)
 
 	// pathConstant is a line that gives a path a name.
 	pathConstant = regexp.MustCompile(`^(?:const |var )?\w+ = ["']([\w.+@-]+/[\w.*/+@-]*)["']`)
@@ -122,7 +123,7 @@ func (r *reader) test(file string, text []byte) {
 			r.look(file, string(m[1]))
 		}
 	}
-	r.source(file, text, false)
+	r.source(file, text, !surelyOfTests.MatchString(file))
 }
 
 // source reads a file that tests may run.
