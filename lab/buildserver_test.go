@@ -113,3 +113,26 @@ func TestTheNightlyExampleSetsItsStatus(t *testing.T) {
 		t.Errorf("the bug report:\n%s", out)
 	}
 }
+
+func TestAJobThatAsksGitHasItsRepositoryAndIsTakenUp(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip(err)
+	}
+	const check = `test "$(git describe --tags)" = v1 && own-tool && echo "<testsuite><testcase name='one'/></testsuite>" >"$1"`
+	n, dir := start(t, lab.Config{Nodes: 1}).Nodes[0], t.TempDir()
+	must.Do(t, os.WriteFile(filepath.Join(dir, "test.sh"), []byte(check), 0o600))
+	for _, try := range []struct{ before, says string }{
+		{"mkdir bin; echo : >bin/own-tool; chmod +x bin/*; git init -q; git add .; git -c user.name=t -c user.email=t@example.invalid commit -qm a; git tag v1", "1 passed"},
+		{"git update-ref refs/remotes/origin/new HEAD", "do not run again"},
+	} {
+		shell := exec.CommandContext(t.Context(), "sh", "-ec", try.before)
+		shell.Dir = dir
+		must.Do(t, shell.Run())
+		job := n.Command(within(t, 3*time.Minute), "test", "--resume", "1", "--command", "sh {file} {junit}", "test.sh")
+		job.Dir, job.Env = dir, append(job.Env, "PATH="+dir+"/bin:"+os.Getenv("PATH"))
+		if out, err := job.CombinedOutput(); err != nil || !strings.Contains(string(out), try.says) {
+			t.Fatalf("%v\n%s", err, out)
+		}
+	}
+}
