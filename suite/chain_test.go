@@ -194,8 +194,9 @@ func TestFilesOfOneChainRunInOneInterpreter(t *testing.T) {
 				list, truths[c.ID] = append(list, c), truth{seconds: seconds}
 			}
 		}
-		m := &model{q: suite.New(list, suite.Options{Divisible: true, Together: together}), cases: truths, workers: machines(0.5, 1, 1, 1), latency: 0.01,
-			files: rapid.SampledFrom([]int{0, 2, 20}).Draw(t, "opened"), part: rapid.Bool().Draw(t, "part") || together != ""}
+		m := &model{q: suite.New(list, suite.Options{Divisible: true, Together: together}), cases: truths, latency: 0.01,
+			workers: machines(0.5, 1, 1, 1)[:rapid.IntRange(1, 3).Draw(t, "workers")],
+			files:   rapid.SampledFrom([]int{0, 2, 20}).Draw(t, "opened"), part: rapid.Bool().Draw(t, "part") || together != ""}
 		if err := m.run(); err != nil {
 			t.Fatal(err)
 		}

@@ -154,7 +154,7 @@ func (s *shipping) missing(cwd string, words []string) (lines []string) {
 			forms = append(forms, strings.ReplaceAll(word, ".", "/")) // a module of Python
 		}
 		if dir, is := strings.CutPrefix(word, module+"/"); is && module != "" {
-			forms = append(forms, dir) // a package of Go
+			forms = append(forms, path.Clean(dir)) // a package of Go
 		}
 		for _, p := range byName["node_modules"] {
 			if present(s.root, path.Join(p, word)) != "" {

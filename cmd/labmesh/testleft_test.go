@@ -85,6 +85,10 @@ func TestSearchPathsInTheProjectGoAlong(t *testing.T) {
 		!strings.Contains(got, "--include build/\n") || !strings.Contains(got, "/.., which is not sent") || strings.Contains(got, "venv") {
 		t.Errorf("%q\n%s", task.Env, got)
 	}
+	task = labmesh.Spec{Requirements: labmesh.Requirements{Sandbox: labmesh.SandboxBubble}}
+	if r.searchThere(&task); task.Env["MESH_TEST_LD_LIBRARY_PATH"] != "" || task.Env["MESH_TEST_PATH"] == "" {
+		t.Errorf("in a sandbox: %q", task.Env)
+	}
 }
 
 func TestASkipForWhatThisMachineHasGetsAHint(t *testing.T) {
@@ -163,4 +167,16 @@ func TestGoGetsPathsOfTheProjectAndNoToolsOfThisMachine(t *testing.T) {
 	if r.noteTools(&labmesh.Spec{}); strings.Join(r.f.env, " ") != "CGO_CFLAGS" || !strings.HasSuffix(notes.String(), "--env CC\n") || strings.Contains(notes.String(), "GOTOOL") {
 		t.Errorf("%q: %s", r.f.env, notes)
 	}
+}
+
+func FuzzAnyTextMayBeATestOrAFailure(f *testing.F) {
+	for _, text := range []string{"ex.org/m/... not found", "'../a/..' is missing", `open("a" / "..", "*")`, "//go:embed /", "libq.so: cannot open ' '"} {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		root := tree(t, map[string]string{"go.mod": "module ex.org/m\n", "a/b": "", "a_test.go": text})
+		r, _ := runOf(root, suiterun.Go, nil, "a/")
+		r.noteDifferences(nil, r.p.Uses())
+		(&hinter{ship: &r.f.ship, here: root}).of(text)
+	})
 }

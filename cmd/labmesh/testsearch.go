@@ -23,6 +23,10 @@ func (r *testRun) searchThere(task *labmesh.Spec) {
 		if sent := r.p.Sent(); sent != nil { // the root may be a home directory
 			list = slices.DeleteFunc(list, func(dir string) bool { return dir != labmesh.SearchRest && !within(dir, sent) })
 		}
+		if len(list) > 1 && name == "LD_LIBRARY_PATH" && task.Requirements.Sandbox != labmesh.SandboxNone { // the program that makes the sandbox would load them
+			r.a.note("labmesh: %s has directories of the project here, and not in a sandbox: set it in the tests, or in the --command", name)
+			continue
+		}
 		if len(list) > 1 {
 			setUnlessGiven(task, labmesh.SearchVariable+name, strings.Join(list, ":")) // also what stays here: a --setup may make it
 		}
