@@ -10,40 +10,77 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/labmesh/labmesh"
 )
 
 const (
 	placesName = ".places" // holds links to the directories of attempts
-	movedName  = ".moved"  // holds the work directories of these attempts, each by the name of its link
-	placesMax  = 64
+	movedName  = ".moved"  // holds the work directories of these attempts, each by the name of its place
+	placesMax  = 64        // for the trees of one name
 )
+
+// placing is held while attempts take and leave places.
+var placing sync.Mutex
 
 // Place is another path to the attempt's work directory: one of a few, which attempts have in turn. A tool
 // that keys what it caches by directory, as Go's compiler does, finds there what it made for attempts before. It is the
 // attempt's own until leave is called: not while its programs go on without this process, whose next life takes them up there.
 // In a sandbox that shows programs no other directory of the node's it is the work directory's own.
-func (a Attempt) Place() (path string, leave func()) {
+func (a Attempt) Place() (path string, leave func()) { return a.SharedPlace("", nil) }
+
+// SharedPlace is [Attempt.Place] for a chunk of a suite that works on some parts of its tree, such as packages. Where it can, it
+// gives up its own copy for that of another chunk of the suite, which is under way and has had none of these parts. A chunk
+// without parts takes no other copy, and lets others into its own.
+func (a Attempt) SharedPlace(suite string, parts []string) (path string, leave func()) {
 	if a.Task.Spec != nil && a.Task.Spec.Requirements.Sandbox == labmesh.SandboxBubble {
 		return a.Work(), func() {}
 	}
 	dir := filepath.Join(filepath.Dir(filepath.Dir(a.Dir)), placesName)
 	makePassable(dir)
-	links, _ := os.ReadDir(dir) // where it cannot be read, none can be made
-	for _, l := range links {
-		if link := filepath.Join(dir, l.Name()); workBehind(link) == a.Work() { // since an earlier life of this node
+	suffix, wanted := suffixOf(a.Work()), a.claims(suite, parts)
+	placing.Lock()
+	defer placing.Unlock()
+	links := linksIn(dir)
+	for _, link := range links {
+		if workBehind(link) == a.Work() { // since an earlier life of this node
 			return a.held(link)
 		}
 	}
-	suffix := included(a.Work())
+	if link := a.join(links, wanted); link != "" {
+		return a.held(link)
+	}
 	for i := range placesMax {
-		if link := filepath.Join(dir, strconv.Itoa(i)+suffix); os.Symlink(a.Dir, link) == nil {
+		link := filepath.Join(dir, strconv.Itoa(i)+suffix)
+		if !slices.ContainsFunc(links, atPlaceOf(link)) && os.Symlink(a.Dir, link) == nil {
 			a.move(link)
+			wanted.save(link)
 			return a.held(link)
 		}
 	}
 	return a.Work(), func() {}
+}
+
+// linksIn are the links in the directory of places, by their names.
+func linksIn(dir string) (links []string) {
+	entries, _ := os.ReadDir(dir) // where it cannot be read, none can be made
+	for _, e := range entries {
+		if e.Type()&fs.ModeSymlink != 0 {
+			links = append(links, filepath.Join(dir, e.Name()))
+		}
+	}
+	return links
+}
+
+// placeOf is the name of the place that a link stands for.
+func placeOf(link string) string {
+	name, _, _ := strings.Cut(filepath.Base(link), guestMark)
+	return name
+}
+
+func atPlaceOf(link string) func(other string) bool {
+	return func(other string) bool { return placeOf(other) == placeOf(link) }
 }
 
 // makePassable makes a directory that the tasks' user may pass. Where it may not, Go will say so.
@@ -55,7 +92,7 @@ func makePassable(dir string) {
 
 // movedTo is where the work directory is moved of the attempt that has a link.
 func movedTo(link string) string {
-	return filepath.Join(filepath.Dir(filepath.Dir(link)), movedName, filepath.Base(link))
+	return filepath.Join(filepath.Dir(filepath.Dir(link)), movedName, placeOf(link))
 }
 
 // move takes a work directory that has a name to the place itself: tests compare their directory with what it resolves to.
@@ -77,11 +114,26 @@ func moved(attempt string) string {
 	return to
 }
 
-// moveBack undoes move.
-func moveBack(attempt string) {
-	if from, named := moved(attempt), filepath.Join(attempt, namedName); from != "" && os.Remove(named) == nil {
-		_ = os.Rename(from, named) // else the next one to have the place removes it
+// vacate takes an attempt out of the place that it has by a link. The last one there takes the files back, and each other gets an
+// empty work directory. It is called with placing held.
+func vacate(link, attempt string) error {
+	if err := os.Remove(link); err != nil {
+		return err
 	}
+	from, named := moved(attempt), filepath.Join(attempt, namedName)
+	away := from != "" && os.Remove(named) == nil
+	if slices.ContainsFunc(linksIn(filepath.Dir(link)), atPlaceOf(link)) {
+		if away {
+			_ = os.MkdirAll(workIn(attempt), dirMode) // else the files that it leaves are not kept, and that is said
+		}
+		return nil
+	}
+	if away {
+		_ = os.Rename(from, named)
+	}
+	_ = os.Remove(claimsFile(link))
+	_ = os.RemoveAll(movedTo(link)) // the next one to have the place tries again
+	return nil
 }
 
 // held is the place that the attempt has by a link.
@@ -90,9 +142,18 @@ func (a Attempt) held(link string) (path string, leave func()) {
 		path = filepath.Join(movedTo(link), filepath.Base(path))
 	}
 	return path, func() {
-		moveBack(a.Dir)
-		_ = os.Remove(link)
+		placing.Lock()
+		defer placing.Unlock()
+		_ = vacate(link, a.Dir) // else the next start of the node does
 	}
+}
+
+// suffixOf ends the names of the places for a tree. Trees that are called otherwise have other paths anyway, and need not take turns.
+func suffixOf(root string) string {
+	if filepath.Base(root) == workName {
+		return included(root)
+	}
+	return fmt.Sprintf("-%.2x%s", sha256.Sum256([]byte(filepath.Base(root))), included(root))
 }
 
 // includable are the extensions of what C, C++ and assembly include.
@@ -140,19 +201,14 @@ func workBehind(link string) string {
 
 // clearPlaces frees the places of attempts that are over, by their directories: a node that was killed leaves them.
 func clearPlaces(root string, over func(attempt string) bool) error {
-	links, err := os.ReadDir(filepath.Join(root, placesName))
-	if err != nil && !os.IsNotExist(err) {
-		return err
-	}
-	for _, l := range links {
-		at := filepath.Join(root, placesName, l.Name())
-		attempt, _ := os.Readlink(at) // what is no link is of no attempt
+	placing.Lock()
+	defer placing.Unlock()
+	for _, link := range linksIn(filepath.Join(root, placesName)) {
+		attempt, _ := os.Readlink(link) // one that is gone is of no attempt
 		if !over(strings.TrimSuffix(attempt, string(filepath.Separator)+workName)) {
 			continue
 		}
-		moveBack(attempt)             // where the sweep finds it
-		_ = os.RemoveAll(movedTo(at)) // the next one to have the place tries again
-		if err := os.Remove(at); err != nil {
+		if err := vacate(link, attempt); err != nil { // the sweep finds its files then
 			return err
 		}
 	}

@@ -50,6 +50,12 @@ func (a Attempt) nameWork() error {
 
 // removeWork removes the work directory from that of an attempt.
 func removeWork(dir string) error {
-	moveBack(dir)
-	return errors.Join(os.RemoveAll(filepath.Join(dir, namedName)), os.RemoveAll(filepath.Join(dir, workName)))
+	var err error
+	if moved(dir) != "" {
+		err = clearPlaces(filepath.Dir(filepath.Dir(dir)), func(attempt string) bool { return attempt == dir })
+	}
+	for _, name := range []string{namedName, unusedName, workName} {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
+	}
+	return err
 }

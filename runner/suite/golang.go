@@ -38,7 +38,7 @@ func newGoChunk(c *chunk) *goChunk {
 }
 
 func (c *goChunk) run(ctx context.Context) (_ labmesh.Outcome, err error) {
-	at, leave := c.a.Place()
+	at, leave := c.a.SharedPlace(c.conf.Suite, c.packages())
 	defer func() {
 		if !errors.Is(err, process.ErrDetached) {
 			leave()
@@ -93,6 +93,15 @@ func (c *goChunk) run(ctx context.Context) (_ labmesh.Outcome, err error) {
 			}
 		}
 	}
+}
+
+// packages are those whose tests the chunk runs.
+func (c *goChunk) packages() []string {
+	dirs := make([]string, len(c.conf.Cases))
+	for i, id := range c.conf.Cases {
+		dirs[i], _, _ = strings.Cut(id, "::")
+	}
+	return unique(dirs)
 }
 
 // goHome is the directory of the module that a package, or a pattern of packages, is in, and its name there: Go
