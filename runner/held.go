@@ -88,7 +88,7 @@ func (l *launcher) shut(c *process.Command, a worker.Attempt) (why func() *probl
 	if err != nil {
 		return nil, &problem{labmesh.CauseSpawn, fmt.Sprintf("the sandbox %s cannot be made: %v", level, err)}
 	}
-	c.Path, c.Args = path, args
+	c.Path, c.Args, c.Env = path, args, sandbox.Environ(l.base, c.Env)
 	return func() *problem {
 		f, failed := sandbox.Fault(fault)
 		switch {

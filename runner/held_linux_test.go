@@ -95,3 +95,19 @@ func TestTasksRunInTheSandboxTheyAskFor(t *testing.T) {
 		}
 	}
 }
+
+// TestWhatMakesASandboxLoadsNothingOfATask: it runs outside. The loader names each program that has its variable.
+func TestWhatMakesASandboxLoadsNothingOfATask(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	have, _, _ := box(t).Probe(t.Context())
+	for _, level := range have {
+		spec := custom(`{"name":"/usr/bin/env"}`)
+		spec.Requirements.Sandbox, spec.Env = level, map[string]string{"LD_PRELOAD": "/no/such.so", "USER": "other"}
+		o, r := b.run(t, spec)
+		if env := "\n" + r.Stdout; !o.OK || strings.Count(r.Stderr, "/no/such.so") != 1 || !strings.Contains(env, "\nLD_PRELOAD=/no/such.so\n") ||
+			strings.Count(env, "\nUSER=") != 1 || !strings.Contains(env, "\nUSER=other\n") || !strings.Contains(env, "\nPATH=") || strings.Contains(env, "SANDBOXED") {
+			t.Errorf("%s: %+v\n%s\n%s", level, o, r.Stdout, r.Stderr)
+		}
+	}
+}

@@ -144,7 +144,7 @@ func inner(fresh bool, path string, args []string) int {
 			return exitNotMade
 		}
 	}
-	proc, err := os.StartProcess(path, args, &os.ProcAttr{Env: os.Environ(), Files: []*os.File{os.Stdin, os.Stdout, os.Stderr}, Sys: &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}})
+	proc, err := os.StartProcess(path, args, &os.ProcAttr{Env: within(os.Environ()), Files: []*os.File{os.Stdin, os.Stdout, os.Stderr}, Sys: &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}})
 	if err != nil {
 		var e *os.PathError
 		if errors.As(err, &e) {

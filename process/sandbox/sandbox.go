@@ -106,6 +106,39 @@ func (b Box) Wrap(level labmesh.Sandbox, p Program) (path string, args []string,
 	return b.Self[0], append(append(args, p.Path), p.Args...), nil
 }
 
+// held begins the names of variables that are for the program alone.
+const held = "LABMESH_SANDBOXED_"
+
+// Environ is the environment in which to start a wrapped program that is to have env. What makes the sandbox runs outside of it,
+// and would load the libraries that LD_PRELOAD and the like name: it has own, and the rest under other names.
+func Environ(own, env []string) []string {
+	outer := slices.Clone(own)
+	for _, v := range env {
+		if strings.HasPrefix(v, "LABMESH_") { // no task can set these, and processes are found by them
+			outer = append(outer, v)
+		} else if !slices.Contains(own, v) {
+			outer = append(outer, held+v)
+		}
+	}
+	return outer
+}
+
+// within undoes [Environ].
+func within(outer []string) (env []string) {
+	for _, v := range outer {
+		if v, is := strings.CutPrefix(v, held); is {
+			env = append(env, v)
+		}
+	}
+	for _, v := range outer {
+		name, _, _ := strings.Cut(v, "=")
+		if !strings.HasPrefix(name, held) && !slices.ContainsFunc(env, func(other string) bool { return strings.HasPrefix(other, name+"=") }) {
+			env = append(env, v)
+		}
+	}
+	return env
+}
+
 // bwrap is the command line of bubblewrap up to the program.
 func (b Box) bwrap(p Program) []string {
 	args := []string{b.Bwrap, "--die-with-parent", "--unshare-all", "--ro-bind", "/", "/", "--dev", "/dev", "--proc", "/proc"}
