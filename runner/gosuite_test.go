@@ -247,6 +247,27 @@ func TestWhere(t *testing.T) {
 	}
 }
 
+// TestAPackageThatATestHasBrokenGetsAFreshCopy: at home Go has read it before that test runs.
+func TestAPackageThatATestHasBrokenGetsAFreshCopy(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	tree := map[string]string{
+		"go.mod":      goTree["go.mod"],
+		"a/a_test.go": "package a\nimport (\"os\"; \"testing\")\nfunc TestA(t *testing.T) { os.WriteFile(\"../b/out.go\", []byte(\"package other\"), 0o600) }",
+		"b/b_test.go": "package b\nimport \"testing\"\nfunc TestB(t *testing.T) {}",
+		"c/c_test.go": "package c\nimport \"testing\"\nfunc TestC(t *testing.T) { broken() }",
+	}
+	b := newBed(t)
+	run := func(cases ...string) chunk {
+		return b.run(t, b.attempt(t, tree, suite.Config{Suite: "s", Framework: suite.Go, Cases: cases, FailFast: true})) // a run of Go for each package
+	}
+	if c := run("./a::TestA", "./b::TestB", "./c::TestC"); !c.outcome.OK || len(c.cases) != 1 {
+		t.Errorf("after a test that wrote a source: %s\n%+v", c.verdicts(), c.outcome)
+	}
+	run("./b::TestB").want(t, "./b::TestB", labmesh.TestPassed, "")
+	run("./a::TestA", "./c::TestC").want(t, "./c::TestC", labmesh.TestError, "undefined: broken")
+}
+
 // TestGoSuiteSaysWhatItCovers in one profile a chunk, and that of packages without tests with the collection.
 func TestGoSuiteSaysWhatItCovers(t *testing.T) {
 	t.Parallel()

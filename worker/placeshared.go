@@ -69,7 +69,7 @@ func (a Attempt) join(links []string, wanted claims) string {
 			continue
 		}
 		met := slices.ContainsFunc(wanted.Parts, func(part string) bool { return slices.Contains(has.Parts, part) })
-		if met || !unchanged(filepath.Join(movedTo(link), filepath.Base(a.Work())), has.Since) {
+		if met || !Unchanged(filepath.Join(movedTo(link), filepath.Base(a.Work())), has.Since) {
 			continue
 		}
 		if has.Parts = append(has.Parts, wanted.Parts...); has.save(link) {
@@ -95,8 +95,8 @@ func (a Attempt) enter(link string, links []string) (own string) {
 	return own
 }
 
-// unchanged reports whether a tree is there, and nothing in it was written, made or removed after a time.
-func unchanged(root string, since time.Time) bool {
+// Unchanged reports whether a tree is there, and nothing in it was written, made or removed after a time.
+func Unchanged(root string, since time.Time) bool {
 	return filepath.WalkDir(root, func(_ string, e fs.DirEntry, err error) error {
 		if err != nil {
 			return err

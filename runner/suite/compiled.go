@@ -26,8 +26,9 @@ const (
 // use, by several goroutines too.
 type Compiled struct {
 	mu    sync.Mutex
-	left  []leftover      // the oldest first
-	quick map[string]bool // Go packages, by import path: the last start was quick
+	left  []leftover       // the oldest first
+	quick map[string]bool  // Go packages, by import path: the last start was quick
+	again map[inSuite]bool // Go packages that did not build in a copy which tests had changed
 }
 
 // started notes how long a Go package took before its first test.

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/output"
@@ -29,6 +30,7 @@ type goChunk struct {
 	alone   map[string]bool // tests that ran with others when their program died: the next run of each is by itself
 
 	place      string    // the path by which Go knows the work directory
+	placed     time.Time // since when; no test had changed it then
 	errorsFrom int64     // where in stderr the run at hand begins
 	crashes    []goCrash // that no single test has explained yet
 }
@@ -38,14 +40,12 @@ func newGoChunk(c *chunk) *goChunk {
 }
 
 func (c *goChunk) run(ctx context.Context) (_ labmesh.Outcome, err error) {
-	at, leave := c.a.SharedPlace(c.conf.Suite, c.packages())
+	leave := c.takePlace()
 	defer func() {
 		if !errors.Is(err, process.ErrDetached) {
 			leave()
 		}
 	}()
-	c.place = at
-	c.dir.knownAs(at)
 	if c.ownCache() {
 		c.m.Compiled().inherit(c.a, c.conf.Suite)
 		defer c.m.Compiled().leave(c.a, c.conf.Suite)
@@ -93,15 +93,6 @@ func (c *goChunk) run(ctx context.Context) (_ labmesh.Outcome, err error) {
 			}
 		}
 	}
-}
-
-// packages are those whose tests the chunk runs.
-func (c *goChunk) packages() []string {
-	dirs := make([]string, len(c.conf.Cases))
-	for i, id := range c.conf.Cases {
-		dirs[i], _, _ = strings.Cut(id, "::")
-	}
-	return unique(dirs)
 }
 
 // goHome is the directory of the module that a package, or a pattern of packages, is in, and its name there: Go

@@ -255,7 +255,9 @@ func (r *goRun) conclude(exit process.Exit, err error) (alone []string) {
 				continue // Go did not come to it, or does not say which errors are its
 			}
 		}
-		alone = append(alone, s.conclude(exit, err)...)
+		if !r.c.leavesSpoiled(s) {
+			alone = append(alone, s.conclude(exit, err)...)
+		}
 	}
 	return alone
 }
