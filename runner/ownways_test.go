@@ -244,3 +244,13 @@ func TestWhatFailsUnittestOutsideOfTests(t *testing.T) {
 		}
 	}
 }
+
+func TestPytestRunsWithoutItsTerminal(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	tree := map[string]string{"pytest.ini": "[pytest]\naddopts = -p no:terminal\n", "test_a.py": "def test_a():\n    pass\n"}
+	if c := runChunk(t, tree, suite.Config{Framework: suite.Pytest, Collect: true}); len(c.collected) != 1 || c.collected[0].ID != "test_a.py::test_a" {
+		t.Errorf("collected %+v", c.collected)
+	}
+	runChunk(t, tree, suite.Config{Framework: suite.Pytest, Cases: []string{"test_a.py::test_a"}}).want(t, "test_a.py::test_a", labmesh.TestPassed, "")
+}

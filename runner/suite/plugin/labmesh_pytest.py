@@ -371,6 +371,10 @@ def hooks(pytest, plugin, needs, cover, machine):
                     setattr(config.option, name, value)
             if not os.path.abspath(getattr(config.option, "basetemp", None) or ".").startswith(plugin.helpers.here):
                 config.option.basetemp = None  # pytest would clear it while other interpreters use it
+            if hasattr(config.option, "color"):  # not as arguments: under -p no:terminal there are no such
+                config.option.verbose -= 2 if plugin.plan.get("collect") else 0
+                if not any(arg.startswith("--color") for arg in plugin.plan.get("args", [])):
+                    config.option.color = "no"
             self.required = getattr(getattr(config.pluginmanager.get_plugin("_cov"), "options", None), "cov_fail_under", None)
             yield
 
@@ -621,9 +625,9 @@ def main():
     keep_rewritten(plan["compiled"])
     paths, given = [helpers.from_start(path) for path in helpers.paths_of(plan, events)], arguments(plan, helpers)
     paths = ["./" + path if path.startswith(("-", "@")) else path for path in paths]  # else they are options
-    args = ["-o", "cache_dir=" + plan["cache"], "--color=no", "--continue-on-collection-errors"] + configuration(given, paths, helpers.here)
+    args = ["-o", "cache_dir=" + plan["cache"], "--continue-on-collection-errors"] + configuration(given, paths, helpers.here)
     if plan.get("collect"):
-        args += ["--collect-only", "-qq"]
+        args += ["--collect-only"]
     args += paths + given  # in this order: an option such as --cov would take a path for its value
     code, failed_by, watch = 0, "", Stopwatch(helpers.clock)
     if paths:
