@@ -14,7 +14,7 @@ import (
 	"strings"
 )
 
-// Limits on the outline of a repository. It is made for each run, and unpacked for each task.
+// Limits on the outline of a repository. It is packed for each run, and unpacked for each task.
 const (
 	outlineCommitsMax   = 20_000
 	outlineFileBytesMax = 1 << 20
@@ -99,19 +99,34 @@ func (r *repoCopy) write(ctx context.Context) error {
 			r.put(name, string(text))
 		}
 	}
-	objects := r.history(ctx, commit, refs) + r.contents(index, 1)
+	contents := r.contents(index, 1)
 	if commit != "" {
-		objects += r.contents(r.ask(ctx, "", "ls-tree", "-r", "-z", commit), 2)
+		contents += r.contents(r.ask(ctx, "", "ls-tree", "-r", "-z", commit), 2)
 	}
-	// Git writes a pack into the first directory of objects before it names it. Without a search for deltas it is the same each time.
-	r.from.env = []string{"GIT_OBJECT_DIRECTORY=" + filepath.Join(r.to, "objects"), "GIT_ALTERNATE_OBJECT_DIRECTORIES=" + quotedPath(filepath.Join(common, "objects"))}
-	r.ask(ctx, objects, "pack-objects", "--quiet", "--window=0", "--delta-base-offset", filepath.Join(r.to, "objects", "pack", "pack"))
+	r.objects(ctx, common, tipsOf(commit, refs), contents)
 	r.from.env = []string{"GIT_DIR=" + r.to}
 	r.ask(ctx, index, "update-index", "-z", "--index-info")
 	if origin != "" {
 		r.ask(ctx, "", "config", "--file", filepath.Join(r.to, "config"), "--", "remote.origin.url", origin)
 	}
 	return r.err
+}
+
+// objects makes the pack with the history behind some tips, and with the contents of files. Both are lists of objects.
+func (r *repoCopy) objects(ctx context.Context, common, tips, contents string) {
+	dir := filepath.Join(r.to, "objects", "pack")
+	shallow, _ := readSmall(filepath.Join(common, "shallow")) // most have none
+	kept := keptPackOf(common, tips, contents, string(shallow))
+	if r.err != nil || !r.whole && kept.copyTo(dir) {
+		return
+	}
+	objects := r.history(ctx, tips) + contents
+	// Git writes a pack into the first directory of objects before it names it. Without a search for deltas it is the same each time.
+	r.from.env = []string{"GIT_OBJECT_DIRECTORY=" + filepath.Join(r.to, "objects"), "GIT_ALTERNATE_OBJECT_DIRECTORIES=" + quotedPath(filepath.Join(common, "objects"))}
+	r.ask(ctx, objects, "pack-objects", "--quiet", "--window=0", "--delta-base-offset", filepath.Join(dir, "pack"))
+	if r.err == nil && !r.whole && strings.Count(objects, "\n") >= keptObjectsLeast {
+		_ = kept.replaceBy(dir) // else the next run makes it again
+	}
 }
 
 // bySSH is an address as scp takes it.
@@ -141,13 +156,17 @@ func repoConfig(commit string) string {
 	return "[core]\n\trepositoryformatversion = 0\n\tbare = false\n"
 }
 
-// history lists the objects that a commit and some refs lead to, one on each line.
-func (r *repoCopy) history(ctx context.Context, commit, refs string) string {
+// tipsOf lists a commit and the objects of some refs, one on each line.
+func tipsOf(commit, refs string) string {
 	tips := strings.Fields(commit)
 	for line := range strings.Lines(refs) {
 		tips = append(tips, strings.Fields(line)[0])
 	}
-	from := strings.Join(tips, "\n")
+	return strings.Join(tips, "\n")
+}
+
+// history lists the objects that some others lead to.
+func (r *repoCopy) history(ctx context.Context, from string) string {
 	if r.whole {
 		return r.ask(ctx, from, "rev-list", "--stdin", "--objects")
 	}

@@ -1,9 +1,11 @@
 package pack_test
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -120,4 +122,39 @@ func TestALinkThatIsNamedAsADirectoryIsFollowed(t *testing.T) {
 	if !slices.Equal(got, []string{"a/d[1]/.env", "a/d[1]/x"}) || len(private) != 1 {
 		t.Errorf("%q, of which %q are private", got, private)
 	}
+}
+
+func TestALargeOutlineIsKeptWhileItHolds(t *testing.T) {
+	t.Parallel()
+	root, many := repository(t), map[string]string{}
+	for i := range 1100 {
+		many["many/"+strconv.Itoa(i)] = strconv.Itoa(i)
+	}
+	git(t, write(t, root, many), "add", "many")
+	git(t, root, "commit", "-qm", "many")
+	outline := func(rules ...string) string {
+		return copyOf(t, root, pack.Options{Rules: rules, Outline: func(err error) { must.Do(t, err) }})
+	}
+	kept := func() os.FileInfo {
+		t.Helper()
+		packs := must.Get(fs.Glob(os.DirFS(root), ".git/labmesh-outline/*/*.pack"))(t)
+		if len(packs) != 1 {
+			t.Fatalf("it keeps %q", packs)
+		}
+		return must.Get(os.Stat(filepath.Join(root, packs[0])))(t)
+	}
+	outline()
+	first := kept()
+	write(t, root, map[string]string{"a": "edited", "new": "not added"})
+	if got := git(t, outline(), "show", "HEAD:kept"); !strings.Contains(got, "private") || !kept().ModTime().Equal(first.ModTime()) {
+		t.Errorf("after an edit it was made again, or has %q", got)
+	}
+	if all := git(t, outline("kept"), "cat-file", "--batch", "--batch-all-objects"); strings.Contains(all, "private") {
+		t.Error("it has a file that is excluded now")
+	}
+	git(t, root, "tag", "-am", "two", "v2")
+	if got := git(t, outline("kept"), "describe"); strings.TrimSpace(got) != "v2" {
+		t.Errorf("after a tag it is at %q", got)
+	}
+	kept()
 }
