@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
+	"unicode/utf8"
 
 	"github.com/labmesh/labmesh"
 )
@@ -16,8 +18,11 @@ const (
 	namedMode = 0o755 // Python lists it to import the work directory as a package
 )
 
-// plainName matches names that mean nothing more in a path, in a list of paths or in a pattern.
-var plainName = regexp.MustCompile(`^\.?[\pL\pN_][\pL\pM\pN_.+@ -]{0,60}$`)
+// plainName matches names that mean nothing more in a path, in a list of paths or in a pattern. With a bound in it, it
+// would take milliseconds to compile, at the start of every command.
+var plainName = regexp.MustCompile(`^\.?[\pL\pN_][\pL\pM\pN_.+@ -]*$`)
+
+const plainNameMax = 61 // characters, besides a dot before them
 
 // Work is where the attempt's program runs unless its config says otherwise.
 func (a Attempt) Work() string { return workIn(a.Dir) }
@@ -35,7 +40,7 @@ func workIn(dir string) string {
 // the system makes no links, it keeps its own.
 func (a Attempt) nameWork() error {
 	name, work := a.Task.Spec.Env[labmesh.RootVariable], filepath.Join(a.Dir, workName)
-	if !plainName.MatchString(name) {
+	if !plainName.MatchString(name) || utf8.RuneCountInString(strings.TrimPrefix(name, ".")) > plainNameMax {
 		return nil
 	}
 	to := filepath.Join(namedName, name)

@@ -35,7 +35,7 @@ func (s *goSaid) fail(e goEvent) {
 }
 
 // unbuilt is all that Go before 1.24 says among its events of a package that does not build.
-var unbuilt = regexp.MustCompile(`^FAIL\t([[:graph:]]{1,1000}) \[(?:build|setup) failed\]\n$`)
+var unbuilt = regexp.MustCompile(`^FAIL\t([[:graph:]]+) \[(?:build|setup) failed\]\n$`)
 
 // explained is why a package has failed, with what such a Go has printed to stderr: of that package, or else of what it imports.
 func (c *goChunk) explained(why string) string {

@@ -19,7 +19,7 @@ var (
 // variablesIn are the variables of the environment that a source seems to read; some may be there twice.
 func variablesIn(text []byte) (names []string) {
 	indirect := false
-	for line := range linesWith(text, "env", "Env", "ENV") {
+	for line := range linesWith(text, "environ", "etenv(", "LookupEnv(", "env::var(", "ENV.fetch(", "env[", "ENV[", "process.env.") {
 		indirect = indirect || readsAny.MatchString(line)
 		for _, m := range readsEnv.FindAllStringSubmatch(line, -1) {
 			for i := 1; i < len(m); i += 2 {
@@ -31,7 +31,7 @@ func variablesIn(text []byte) (names []string) {
 	}
 	if indirect {
 		for quoted := range bytes.FieldsFuncSeq(text, func(r rune) bool { return r == '"' || r == '\'' }) {
-			if variableName.Match(quoted) {
+			if quoted[0] >= 'A' && quoted[0] <= 'Z' && variableName.Match(quoted) { // the expression is much slower
 				names = append(names, string(quoted))
 			}
 		}
