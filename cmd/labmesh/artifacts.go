@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -302,10 +303,7 @@ func (l leftBy) save(ctx context.Context, f api.Artifact, root *os.Root, at stri
 	if err := root.MkdirAll(filepath.Dir(name), 0o777); err != nil {
 		return err
 	}
-	part := name + ".part"
-	if err := root.RemoveAll(part); err != nil {
-		return err
-	}
+	part := filepath.Join(filepath.Dir(name), ".labmesh-"+rand.Text()) // no name that another file has, here or among those to come
 	if f.Link != "" {
 		if !filepath.IsLocal(path.Join(path.Dir(at), f.Link)) {
 			return labmesh.Refuse(labmesh.Invalid, "the node names a link out of the directory")

@@ -42,6 +42,7 @@ type testFlags struct {
 	shown                     shownFlag
 	choice                    choiceFlags
 	told                      summaryFlags
+	began                     time.Time // when the command did
 }
 
 func newTestCommand(a *app) *cobra.Command {
@@ -91,6 +92,7 @@ or could not be collected; 2 no tests, or bad usage; 3 no node; 130 interrupted.
 			if err := f.checkJob(); err != nil {
 				return err
 			}
+			f.began = time.Now()
 			a.escapeCommands()
 			ctx, stop := untilGone(cmd.Context())
 			defer stop()

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/dustin/go-humanize"
 	"github.com/dustin/go-humanize/english"
@@ -93,8 +94,8 @@ type brought struct {
 
 // bringArtifacts brings the files that tests wrote and that match patterns into dir, each to the place where it was
 // written, as seen from the root of the suite. What several chunks wrote is there once if it is the same everywhere,
-// and else once for each chunk, with its number in the name.
-func bringArtifacts(ctx context.Context, a *app, c *client.Client, ran []suiterun.Ran, patterns []string, dir string) ([]brought, error) {
+// and else once for each chunk, with its number in the name. So is a file that somebody has changed here since a time.
+func bringArtifacts(ctx context.Context, a *app, c *client.Client, ran []suiterun.Ran, patterns []string, dir string, since time.Time) ([]brought, error) {
 	files, missing := suiteFiles(ctx, c, allNumbered(ran), patterns...)
 	files = slices.DeleteFunc(files, func(f suiteFile) bool { return strings.HasPrefix(f.Path, ownArtifacts) })
 	if len(files) == 0 {
@@ -121,7 +122,7 @@ func bringArtifacts(ctx context.Context, a *app, c *client.Client, ran []suiteru
 	g.SetLimit(downloadsMax)
 	for name, of := range copies {
 		g.Go(func() error {
-			one, err := bring(ctx, c, root, name, of)
+			one, err := bring(ctx, c, root, name, of, since)
 			mu.Lock()
 			defer mu.Unlock()
 			got = append(got, one...)
@@ -154,10 +155,13 @@ func allNumbered(ran []suiterun.Ran) []suiterun.Ran {
 }
 
 // bring saves the copies of one file that chunks wrote; equal copies once.
-func bring(ctx context.Context, c *client.Client, root *os.Root, name string, copies []suiteFile) (got []brought, err error) {
+func bring(ctx context.Context, c *client.Client, root *os.Root, name string, copies []suiteFile, since time.Time) (got []brought, err error) {
+	here, missing := root.Lstat(filepath.FromSlash(name))
+	edited := missing == nil && here.ModTime().After(since)
+	aside := edited || len(copies) > 1
 	for _, f := range copies {
 		at := name
-		if len(copies) > 1 {
+		if aside {
 			at = numbered(name, int(f.Ran.Chunk))
 		}
 		if err := f.left(c).save(ctx, f.Artifact, root, at); err != nil {
@@ -169,7 +173,7 @@ func bring(ctx context.Context, c *client.Client, root *os.Root, name string, co
 			return got, err
 		}
 	}
-	if len(copies) > 1 && len(got) == 1 {
+	if aside && len(got) == 1 && (!edited || same(root, got[0].Path, name)) {
 		err = root.Rename(filepath.FromSlash(got[0].Path), filepath.FromSlash(name))
 		got[0].Path = name
 	}
@@ -190,7 +194,7 @@ func same(root *os.Root, a, b string) bool {
 	a, b = filepath.FromSlash(a), filepath.FromSlash(b)
 	x, errX := root.Lstat(a)
 	y, errY := root.Lstat(b)
-	if errX != nil || errY != nil || x.Mode() != y.Mode() || x.Size() != y.Size() {
+	if errX != nil || errY != nil || (x.Mode()^y.Mode())&(os.ModeType|0o100) != 0 || x.Size() != y.Size() {
 		return false
 	}
 	if x.Mode()&os.ModeSymlink != 0 {
@@ -254,6 +258,10 @@ func noteBrought(a *app, got []brought, dir string) {
 		if shown++; shown > artifactsNamed {
 			a.note("labmesh: … and %d more that differ by chunk", len(forms)+1)
 			return
+		}
+		if len(all) == 1 {
+			a.note("labmesh: %s was changed here meanwhile, and stays so: what tests wrote is %s", printable(b.Wrote), all[0])
+			continue
 		}
 		a.note("labmesh: %s: %d chunks wrote it, each otherwise: %s", printable(b.Wrote), len(all), strings.Join(all[:min(len(all), artifactsNamed)], ", "))
 	}

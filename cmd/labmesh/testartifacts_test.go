@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/api"
@@ -82,7 +83,7 @@ func TestWhatTestsWriteComesBack(t *testing.T) {
 	defer c.Close()
 	dir := tree(t, map[string]string{"cov.xml": "of before", "out/a.png": "of before"})
 	patterns := []string{"out/**", "cov.xml", "log", ".cov*", "**/stdout"}
-	got, err := bringArtifacts(t.Context(), a, c, ran, patterns, dir)
+	got, err := bringArtifacts(t.Context(), a, c, ran, patterns, dir, time.Now())
 	must.Do(t, err)
 	want := map[string]string{
 		"out/a.png": "one", "out/b.png": "two", "log": "same", "cov.xml": "of before", "cov.chunk-1.xml": "half", "cov.chunk-2.xml": "else", ".coverage.chunk-1": "1", ".coverage.chunk-2": "2",
@@ -95,7 +96,7 @@ func TestWhatTestsWriteComesBack(t *testing.T) {
 	}
 
 	ran = n.leaves(map[string]string{"log": "here"}, nil)
-	if _, err = bringArtifacts(t.Context(), a, c, ran, patterns, dir); err == nil || !strings.Contains(err.Error(), "chunk 2 left (1): the one that has them is away") {
+	if _, err = bringArtifacts(t.Context(), a, c, ran, patterns, dir, time.Now()); err == nil || !strings.Contains(err.Error(), "chunk 2 left (1): the one that has them is away") {
 		t.Errorf("of a chunk that is out of reach: %v", err)
 	}
 	if text := read(t, dir)["log"]; text != "here" {
@@ -147,7 +148,7 @@ func TestWhatTestsWroteBeforeTheSuiteWasTakenUpComesBack(t *testing.T) {
 	ran[0].Chunk, ran[1].Chunk = 0, 0
 	c := must.Get(client.New(client.Config{URL: n.URL, Key: fakeKey}))(t)
 	defer c.Close()
-	must.Get(bringArtifacts(t.Context(), newApp(nil, nil, io.Discard, os.LookupEnv), c, ran, []string{"log"}, dir))(t)
+	must.Get(bringArtifacts(t.Context(), newApp(nil, nil, io.Discard, os.LookupEnv), c, ran, []string{"log"}, dir, time.Now()))(t)
 	if files := read(t, dir); !maps.Equal(files, map[string]string{"log.chunk-3": "c", "log.chunk-4": "a", "log.chunk-5": "b"}) {
 		t.Error(files)
 	}
@@ -170,5 +171,26 @@ func TestResultsThatTestsRewriteAreSaidToStayThere(t *testing.T) {
 		if r.noteRewritten(); (notes.Len() > 0) != want {
 			t.Errorf("%s: %q", arg, notes)
 		}
+	}
+}
+
+func TestWhatComesBackReplacesNothingOfAPersonsOwn(t *testing.T) {
+	t.Parallel()
+	n := newFakeNode(t)
+	ran := n.leaves(map[string]string{"edited.snap": "new", "alike.snap": "new", "old.snap": "new"})
+	var errw strings.Builder
+	a := newApp(nil, nil, &errw, func(name string) (string, bool) {
+		v, ok := map[string]string{"LABMESH_ADDR": n.URL, "LABMESH_API_KEY": fakeKey}[name]
+		return v, ok
+	})
+	c := must.Get(a.client())(t)
+	defer c.Close()
+	dir := tree(t, map[string]string{"edited.snap": "mine", "alike.snap": "new", "old.snap": "old", "old.snap.part": "mine too"})
+	began := time.Now().Add(-time.Minute)
+	must.Do(t, os.Chtimes(filepath.Join(dir, "old.snap"), time.Time{}, began.Add(-time.Minute)))
+	must.Get(bringArtifacts(t.Context(), a, c, ran, []string{"*.snap"}, dir, began))(t)
+	want := map[string]string{"edited.snap": "mine", "edited.chunk-1.snap": "new", "alike.snap": "new", "old.snap": "new", "old.snap.part": "mine too"}
+	if files := read(t, dir); !maps.Equal(files, want) || !strings.Contains(errw.String(), "edited.snap was changed here meanwhile, and stays so: what tests wrote is edited.chunk-1.snap") {
+		t.Errorf("files %v, want %v\n%s", files, want, errw.String())
 	}
 }

@@ -98,7 +98,7 @@ func runTests(ctx context.Context, a *app, c *client.Client, specs []labmesh.Spe
 		for i, t := range tests {
 			ran[i] = suiterun.Ran{Source: suite.Source{Task: t.ID, Worker: labmesh.WorkerID(t.Worker)}, Chunk: suite.ChunkID(i + 1)}
 		}
-		if _, missing = bringArtifacts(ctx, a, c, ran, patterns, orElse(f.artifactsDir, ".")); missing != nil {
+		if _, missing = bringArtifacts(ctx, a, c, ran, patterns, orElse(f.artifactsDir, "."), f.began); missing != nil {
 			a.note("labmesh: not all that the tests wrote is here: %s", printable(missing.Error()))
 		}
 	}

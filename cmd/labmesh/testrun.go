@@ -161,7 +161,7 @@ func (r *testRun) artifacts(ctx context.Context, rep *suiterun.Report) ([]brough
 		defer cancel()
 		ctx = late
 	}
-	files, err := bringArtifacts(ctx, r.a, r.c, rep.Ran, f.wanted(p), orElse(f.artifactsDir, p.Root))
+	files, err := bringArtifacts(ctx, r.a, r.c, rep.Ran, f.wanted(p), orElse(f.artifactsDir, p.Root), f.began)
 	if err != nil {
 		r.a.note("labmesh: not all that tests wrote is here: %s", printable(err.Error()))
 	}
