@@ -54,7 +54,9 @@ func (a Attempt) SharedPlace(suite string, parts []string) (path string, leave f
 	for i := range placesMax {
 		link := filepath.Join(dir, strconv.Itoa(i)+suffix)
 		if !slices.ContainsFunc(links, atPlaceOf(link)) && os.Symlink(a.Dir, link) == nil {
-			a.move(link)
+			if a.move(link); moved(a.Dir) == "" {
+				wanted = claims{} // what is at the place may be left of another tree
+			}
 			wanted.save(link)
 			return a.held(link)
 		}
