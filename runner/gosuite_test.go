@@ -261,7 +261,7 @@ func TestAPackageThatATestHasBrokenGetsAFreshCopy(t *testing.T) {
 	run := func(cases ...string) chunk {
 		return b.run(t, b.attempt(t, tree, suite.Config{Suite: "s", Framework: suite.Go, Cases: cases, FailFast: true})) // a run of Go for each package
 	}
-	if c := run("./a::TestA", "./b::TestB", "./c::TestC"); !c.outcome.OK || len(c.cases) != 1 {
+	if c := run("./a::TestA", "./b::TestB", "./c::TestC"); c.outcome.OK || !strings.Contains(c.outcome.Error, "./b did not build") || len(c.cases) != 1 {
 		t.Errorf("after a test that wrote a source: %s\n%+v", c.verdicts(), c.outcome)
 	}
 	run("./b::TestB").want(t, "./b::TestB", labmesh.TestPassed, "")

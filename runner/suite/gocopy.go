@@ -1,10 +1,12 @@
 package suite
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/worker"
 )
 
@@ -38,11 +40,22 @@ func (c *goChunk) leavesSpoiled(s *goSession) bool {
 		return false
 	}
 	c.m.Compiled().buildAgain(pkg)
+	c.spoiled = append(c.spoiled, s.dirOf)
 	for _, id := range s.want {
 		c.released[id] = true
 	}
 	c.conf.Cases = slices.DeleteFunc(c.conf.Cases, func(id string) bool { return c.released[id] })
 	return true
+}
+
+// outcome is no success where a package was given back: a chunk that somebody runs by itself has no next one.
+func (c *goChunk) outcome(ctx context.Context) labmesh.Outcome {
+	o := c.chunk.outcome(ctx)
+	if o.OK && len(c.spoiled) > 0 {
+		o.OK, o.Cause = false, labmesh.CauseExit
+		o.Error = c.spoiled[0] + " did not build after tests had changed the files around it: it needs a fresh copy"
+	}
+	return o
 }
 
 func (c *Compiled) buildAgain(pkg inSuite) {

@@ -31,6 +31,7 @@ type goChunk struct {
 
 	place      string    // the path by which Go knows the work directory
 	placed     time.Time // since when; no test had changed it then
+	spoiled    []string  // packages that were given back, since they do not build there now
 	errorsFrom int64     // where in stderr the run at hand begins
 	crashes    []goCrash // that no single test has explained yet
 }
