@@ -40,7 +40,7 @@ CHAOS ?= -bench . -chaos.long
 SEEDS ?= 2000
 FIRST ?= 1
 
-.PHONY: help build install uninstall packages test-packages fmt vet check needs test test-all test-gpu test-browser pictures test-python test-workflows short race sim fuzz bench bench-engine chaos demo lab clean
+.PHONY: help build install uninstall packages test-packages fmt vet check needs test test-all test-gpu test-browser pictures test-python test-workflows short race sim fuzz bench bench-browser bench-engine chaos demo lab clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
@@ -103,6 +103,11 @@ test-browser: ## the dashboard in Chromium, against meshes of real processes, an
 	@scripts/check-web
 	scripts/gotest -count=1 -vet=off -ldflags='-s -w' -timeout $(TEST_TIMEOUT) ./web/browser
 
+bench-browser: export LABMESH_TEST_BROWSER = 1
+bench-browser: ## the figures of the dashboard in Chromium; BENCH=regexp chooses
+	@scripts/needs browser
+	$(GO) test -run '^$$' -bench '$(BENCH)' -benchtime 1x -timeout 30m ./web/browser
+
 pictures: export LABMESH_TEST_BROWSER = 1
 pictures: ## the pictures of the manual, from a mesh that works, in docs/pictures
 	@scripts/needs browser
@@ -121,10 +126,10 @@ sim: ## SEEDS (2000) meshes in virtual time through random work and faults (docs
 fuzz: ## every fuzz target, each for FUZZTIME (30s)
 	@scripts/each-fuzz $(FUZZTIME)
 
-bench: ## the benchmarks, but for those of make chaos; BENCH=regexp chooses, BENCHTIME says how long
+bench: ## the benchmarks, but for those of make chaos and make bench-browser; BENCH=regexp chooses, BENCHTIME says how long
 	@scripts/needs bench
 	$(GO) test -run '^$$' -bench '$(BENCH)' -benchtime $(BENCHTIME) -benchmem -p 1 -timeout 30m \
-		$$(grep -rl --include='*_test.go' '^func Benchmark' . | xargs -n1 dirname | sort -u | grep -vx ./chaos)
+		$$(grep -rl --include='*_test.go' '^func Benchmark' . | xargs -n1 dirname | sort -u | grep -vx -e ./chaos -e ./web/browser)
 
 bench-engine: ## the built-in engine against ONNX Runtime (fetched with npm) and PyTorch (if a Python has it)
 	@scripts/bench-engine

@@ -4,13 +4,16 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"net/http/httptest"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/labmesh/labmesh"
+	_ "github.com/labmesh/labmesh/internal/onecore"
 )
 
 // feed is a mesh in which events happen, for any number of followers.
@@ -126,4 +129,46 @@ func TestAnAudienceMissesNothing(t *testing.T) {
 			t.Fatalf("the events are followed %d times for readers of the same", f.followers.Load())
 		}
 	}
+}
+
+// flushes counts how often something is sent to a reader.
+type flushes struct {
+	*httptest.ResponseRecorder
+	count int
+}
+
+func (f *flushes) Flush() { f.count++ }
+
+// TestManyViewersAreWrittenToSeldom: what they cost is a write for each, however many events it has.
+func TestManyViewersAreWrittenToSeldom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const viewers, events, every, together = 500, 150, 20 * time.Millisecond, 150 * time.Millisecond
+		f := &feed{fake: newFake(), more: make(chan struct{})}
+		a := &eventAPI{mesh: f, streams: &streams{ended: t.Context()}, limits: Limits{Behind: 1 << 20, Heartbeat: time.Minute}}
+		ctx, leave := context.WithCancel(t.Context())
+		var watching sync.WaitGroup
+		for range viewers {
+			watching.Go(func() {
+				w := &flushes{ResponseRecorder: httptest.NewRecorder()}
+				s := &eventStream{api: a, ctx: ctx, header: w.Header(), sw: newStreamWriter(w, 0)}
+				if err := s.withOthers(together); err != nil {
+					t.Error(err)
+				}
+				if got := strings.Count(w.Body.String(), "\nid: "); got != events || w.count > 1+int(events*every/together) {
+					t.Errorf("%d events in %d writes", got, w.count)
+				}
+			})
+		}
+		synctest.Wait()
+		for i := range events {
+			f.happen(event(uint64(i+2), 0))
+			time.Sleep(every)
+		}
+		time.Sleep(together)
+		if n := f.followers.Load(); n != 1 {
+			t.Errorf("the events are followed %d times", n)
+		}
+		leave()
+		watching.Wait()
+	})
 }

@@ -17,7 +17,7 @@ import (
 
 // crowd attaches light workers to a node that say after a while that they ran what they were given, until ctx ends.
 // It returns when all are there. They are sockets alone: a hundred cost next to nothing.
-func crowd(ctx context.Context, t *testing.T, n *lab.Node, workers int, while time.Duration) {
+func crowd(ctx context.Context, t testing.TB, n *lab.Node, workers int, while time.Duration) {
 	t.Helper()
 	var there, gone sync.WaitGroup
 	there.Add(workers)

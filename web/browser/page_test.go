@@ -52,11 +52,11 @@ var chromium = sync.OnceValue(func() string {
 })
 
 // start makes a mesh. Tests without a browser are skipped.
-func start(t *testing.T, cfg lab.Config) *lab.Mesh {
+func start(t testing.TB, cfg lab.Config) *lab.Mesh {
 	t.Helper()
 	switch {
 	case os.Getenv("LABMESH_TEST_BROWSER") == "":
-		t.Skip("make test-browser runs it")
+		t.Skip("make test-browser and make bench-browser run it")
 	case chromium() == "":
 		t.Skip("there is no Chromium on this machine (Debian: chromium)")
 	}
@@ -71,7 +71,7 @@ type page struct {
 }
 
 // browse opens a tab, in a browser of its own. What the page logs as an error fails the test, unless it is among those that are meant.
-func browse(t *testing.T, width, height int64, meant ...string) *page {
+func browse(t testing.TB, width, height int64, meant ...string) *page {
 	t.Helper()
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(chromium()))
 	if os.Getuid() == 0 {
@@ -134,7 +134,7 @@ func (p *page) says(text string) {
 }
 
 // link is a URL that logs a browser in at a node.
-func link(t *testing.T, n *lab.Node) string {
+func link(t testing.TB, n *lab.Node) string {
 	t.Helper()
 	r := must.Get(http.NewRequestWithContext(t.Context(), http.MethodPost, n.URL()+"/api/session/links", http.NoBody))(t)
 	r.Header.Set("X-API-Key", n.Key())
