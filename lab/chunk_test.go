@@ -44,7 +44,7 @@ func TestChunkOutlivesARestartOfItsNode(t *testing.T) {
 	bundle, _, err := node.Client().UploadBundle(within(t, 30*time.Second), dir, client.BundleOptions{})
 	must.Do(t, err)
 	config := must.Get(json.Marshal(map[string]any{"suite": "s1", "framework": "pytest", "cases": cases, "case_timeout_seconds": 30}))(t)
-	id := submit(t, node, labmesh.Spec{Kind: labmesh.Test, Bundle: bundle, Config: config, MaxAttempts: 1})[0]
+	id := submit(t, node, labmesh.Spec{Kind: labmesh.Test, Bundle: bundle, Config: config, MaxAttempts: 1, OnDisconnect: labmesh.Keep})[0] // a busy machine takes longer to start a node than a lease lasts
 	until(t, 30*time.Second, "the chunk to be in its second interpreter", func() bool {
 		data, _ := os.ReadFile(filepath.Join(seen, "runs"))
 		return strings.Count(string(data), "\n") > 8

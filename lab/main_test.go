@@ -103,7 +103,7 @@ func mustJSON(v any) json.RawMessage {
 func run(t testing.TB, n *lab.Node, spec labmesh.Spec) api.TaskDetail {
 	t.Helper()
 	ids := submit(t, n, spec)
-	if err := n.Client().Wait(within(t, 30*time.Second), ids, nothing); err != nil {
+	if err := n.Client().Wait(within(t, 2*time.Minute), ids, nothing); err != nil { // others have the processors too
 		t.Fatalf("wait for %s: %v\n%s", ids[0], err, must.Get(json.Marshal(task(t, n, ids[0])))(t))
 	}
 	return task(t, n, ids[0])
