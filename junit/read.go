@@ -22,6 +22,8 @@ const (
 	depthMax  = 200
 	textMax   = 64 << 10 // bytes of one text or one attribute; the rest of it is left out
 	sampleMax = 1 << 10  // bytes looked at for the encoding
+
+	PropertiesMax = 100 // of one case; others are not read
 )
 
 // Errors of Read, besides those of reading.
@@ -39,6 +41,8 @@ type Result struct {
 	Verdict labmesh.TestVerdict
 	Seconds float64
 	Message string // of a failure, an error or a skip, with its text
+
+	Properties []Property
 }
 
 // Read hands the test cases of a report to f, in order. Of a report that is cut
@@ -178,6 +182,10 @@ func (p *parser) start(t xml.StartElement) error {
 		p.judge(t)
 	case "flakyFailure", "flakyError", "rerunFailure", "rerunError":
 		p.bad = true
+	case "property":
+		if p.open != nil && p.depth == p.at+2 && len(p.open.Properties) < PropertiesMax {
+			p.open.Properties = append(p.open.Properties, Property{Text(attr(t, "name")), Text(attr(t, "value"))})
+		}
 	case "system-out", "system-err":
 		if p.open != nil && p.depth == p.at+1 {
 			p.text.Reset()

@@ -66,12 +66,6 @@ type Properties struct {
 	List []Property `xml:"property"`
 }
 
-// Property is one of them.
-type Property struct {
-	Name  Text `xml:"name,attr"`
-	Value Text `xml:"value,attr"`
-}
-
 // Problem is why a case did not pass.
 type Problem struct {
 	Message Text `xml:"message,attr,omitempty"` // in one line

@@ -5,6 +5,7 @@ import (
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/estimate"
+	"github.com/labmesh/labmesh/junit"
 )
 
 // Case is one test case of a suite, or a whole file of them.
@@ -149,6 +150,14 @@ type Source struct {
 type Run struct {
 	labmesh.TestCase
 	Source
+	Properties []junit.Property `json:"properties,omitempty"` // that the test has recorded
+}
+
+// runOf is the run of which a record tells.
+func runOf(tc labmesh.TestCase, src Source) Run {
+	run := Run{TestCase: tc, Source: src}
+	run.Message, run.Properties = junit.CutAppendix(tc.Message)
+	return run
 }
 
 // Result is what became of a case. Verdict is "" while there is none: the case did not run.

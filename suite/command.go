@@ -181,7 +181,7 @@ func (v *verdicts) mend(failed []*item, c *chunk, src Source) {
 
 // silent is the run of a file that yielded no test: it is a case itself.
 func silent(it *item, c *chunk, src Source, end End) Run {
-	run := Run{labmesh.TestCase{File: it.Case.File, Name: it.Case.Name, Verdict: labmesh.TestSkipped, Message: "no result of a test was found in what it wrote", Try: c.Try}, src}
+	run := Run{TestCase: labmesh.TestCase{File: it.Case.File, Name: it.Case.Name, Verdict: labmesh.TestSkipped, Message: "no result of a test was found in what it wrote", Try: c.Try}, Source: src}
 	if !end.OK && c.seen == 0 { // else the failure was another file's
 		run.Verdict, run.Message = labmesh.TestError, cmp.Or(end.Error, run.Message)
 	}

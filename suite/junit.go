@@ -79,16 +79,16 @@ func (r Report) junitCase(res *Result) junit.Case {
 	return c
 }
 
-// properties says where a case ran.
+// properties says where a case ran, and what it has recorded.
 func (r Report) properties(run Run) *junit.Properties {
 	worker := string(run.Worker)
 	if r.Host != nil {
 		worker = r.Host(run.Worker)
 	}
-	return &junit.Properties{List: []junit.Property{
+	return &junit.Properties{List: append([]junit.Property{
 		{Name: "worker", Value: junit.Text(worker)}, {Name: "worker_id", Value: junit.Text(run.Worker)}, {Name: "task", Value: junit.Text(run.Task)},
 		{Name: "attempt", Value: junit.Text(strconv.Itoa(run.Attempt))}, {Name: "try", Value: junit.Text(strconv.Itoa(run.Try))},
-	}}
+	}, run.Properties...)}
 }
 
 // address is the class and the name of a case, as its framework would write them.

@@ -232,14 +232,15 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 		return
 	}
 	it := q.verdicts.of(c, src, &tc)
+	run := runOf(tc, src)
 	if c.worker.misses(it) && notRun(tc.Verdict) {
 		return
 	}
-	if it.Case.Skipped != "" || c.Try > 1 && c.items[0].Case.Whole && q.verdicts.ranAlong(it, Run{tc, src}) {
+	if it.Case.Skipped != "" || c.Try > 1 && c.items[0].Case.Whole && q.verdicts.ranAlong(it, run) {
 		return // it has its verdict
 	}
 	inChain := it.at == along && it.chunk == c.ID
-	if inChain && (q.verdicts.ranInChain(it, Run{tc, src}) || q.skips.passBack(it, Run{tc, src})) {
+	if inChain && (q.verdicts.ranInChain(it, run) || q.skips.passBack(it, run)) {
 		return
 	}
 	if q.opts.MaxFail > 0 && q.verdicts.lost >= q.opts.MaxFail && tc.Verdict.Bad() {
@@ -271,10 +272,10 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 	if mine && it.gauge && tc.Verdict == labmesh.TestPassed {
 		c.worker.Ran(predicted, tc.Seconds)
 	}
-	if mine && q.skips.passOn(it, Run{tc, src}) {
+	if mine && q.skips.passOn(it, run) {
 		return
 	}
-	if q.verdicts.ran(it, Run{tc, src}, mine || inChain) && !q.backlog.cuts(it) {
+	if q.verdicts.ran(it, run, mine || inChain) && !q.backlog.cuts(it) {
 		q.backlog.retry(it)
 	}
 	if mine && tc.Verdict != labmesh.TestPassed {

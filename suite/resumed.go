@@ -14,7 +14,7 @@ func (q *Queue) Resumed(src Source, cases []labmesh.TestCase, now time.Time) {
 	if slices.ContainsFunc(q.verdicts.items, func(it *item) bool { return it.Case.Whole }) {
 		for _, tc := range cases {
 			if tc.Verdict.Bad() {
-				q.verdicts.earlier = append(q.verdicts.earlier, Run{tc, src})
+				q.verdicts.earlier = append(q.verdicts.earlier, runOf(tc, src))
 			}
 		}
 		return

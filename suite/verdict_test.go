@@ -13,6 +13,7 @@ import (
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/internal/must"
+	"github.com/labmesh/labmesh/junit"
 	"github.com/labmesh/labmesh/suite"
 )
 
@@ -508,6 +509,27 @@ func TestWhatBelongsTogetherIsInOneChunkAndOneShard(t *testing.T) {
 	for name, n := range seen {
 		if n != 1 {
 			t.Errorf("%s is in %d parts", name, n)
+		}
+	}
+}
+
+// TestPropertiesAreInTheReportAndNotInTheReason, also where another node has taken the suite up.
+func TestPropertiesAreInTheReportAndNotInTheReason(t *testing.T) {
+	t.Parallel()
+	one, src := record("a", labmesh.TestSkipped), suite.Source{Task: "t1", Attempt: 1, Worker: "w1"}
+	one.Message = "not today" + junit.Appendix([]junit.Property{{Name: "key", Value: "X<1"}})
+	for _, resumed := range []bool{false, true} {
+		q := suite.New(casesOf("a"), suite.Options{})
+		q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
+		if resumed {
+			q.Resumed(src, []labmesh.TestCase{one}, start)
+		} else {
+			q.Recorded(hand(t, q, start).ID, src, 0, []labmesh.TestCase{one}, start)
+		}
+		var b strings.Builder
+		must.Do(t, suite.Report{Results: q.Results()}.WriteJUnit(&b))
+		if text := b.String(); !strings.Contains(text, `<property name="key" value="X&lt;1">`) || !strings.Contains(text, ">not today</skipped>") {
+			t.Errorf("resumed %v: %s", resumed, text)
 		}
 	}
 }

@@ -271,7 +271,7 @@ func (v *verdicts) brokeOff(it *item, c *chunk, src Source, end End, first bool,
 	if end.Cause == labmesh.CauseWorkerLost || end.Cause == labmesh.CauseOOM || end.Cause == labmesh.CauseSignal {
 		verdict, message = labmesh.TestCrashed, fmt.Sprintf("whatever ran it came to an end, %d times: %s", it.strikes, end.Error)
 	}
-	v.ran(it, Run{labmesh.TestCase{File: it.Case.File, Name: it.Case.Name, Params: it.Case.Params, Verdict: verdict, Message: message, Try: c.Try}, src}, true)
+	v.ran(it, Run{TestCase: labmesh.TestCase{File: it.Case.File, Name: it.Case.Name, Params: it.Case.Params, Verdict: verdict, Message: message, Try: c.Try}, Source: src}, true)
 	return true // it has been tried often enough
 }
 

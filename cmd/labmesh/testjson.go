@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/junit"
 	"github.com/labmesh/labmesh/suite"
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
@@ -47,6 +48,7 @@ type (
 		Message string              `json:"message,omitempty"`
 		Log     string              `json:"log_ref,omitempty"`
 		suite.Source
+		Properties []junit.Property `json:"properties,omitempty"`
 	}
 )
 
@@ -64,7 +66,7 @@ func suiteJSON(rep *suiterun.Report) suiteReport {
 			Quarantined: r.Case.Quarantined, Seconds: r.Last().Seconds, Runs: make([]suiteRun, 0, len(r.Runs)),
 		}
 		for _, one := range r.Runs {
-			c.Runs = append(c.Runs, suiteRun{one.Try, one.Verdict, one.Seconds, one.Message, one.Log, one.Source})
+			c.Runs = append(c.Runs, suiteRun{one.Try, one.Verdict, one.Seconds, one.Message, one.Log, one.Source, one.Properties})
 		}
 		out.Cases = append(out.Cases, c)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/internal/wildcard"
+	"github.com/labmesh/labmesh/junit"
 	"github.com/labmesh/labmesh/output"
 	"github.com/labmesh/labmesh/process"
 	"github.com/labmesh/labmesh/worker"
@@ -157,7 +158,8 @@ type verdict struct {
 	message string
 	log     string
 
-	pardoned bool // it failed, and its framework does not count that
+	properties []junit.Property
+	pardoned   bool // it failed, and its framework does not count that
 }
 
 // record hands in a verdict. A case gets one only.
@@ -172,7 +174,7 @@ func (c *chunk) record(v verdict) {
 		c.ended[v.id] = true
 	}
 	t := labmesh.TestCase{Suite: c.conf.Suite, Framework: c.label, File: clipName(v.file), Name: clipName(v.name), Params: clipName(v.params),
-		Verdict: v.verdict, Seconds: max(v.seconds, 0), Try: max(c.conf.Try, 1), Message: c.message(v.message), Log: v.log}
+		Verdict: v.verdict, Seconds: max(v.seconds, 0), Try: max(c.conf.Try, 1), Message: c.said(v), Log: v.log}
 	t.Quarantined = v.pardoned || v.id != "" && (c.quarantine[v.id] || (c.conf.Share != nil || len(c.a.Secrets) > 0) && likeAny(c.conf.Quarantine, v.id)) || v.file != "" && c.quarantine[v.file] || c.quarantine[v.file+"::"+v.name]
 	if top, _, sub := strings.Cut(v.name, "/"); sub && c.conf.Framework == Go && c.quarantine[v.file+"::"+top] {
 		t.Quarantined = true
@@ -309,8 +311,12 @@ func span(s output.Stream, from, to int64) string {
 }
 
 // message is text as it goes with a case.
-func (c *chunk) message(text string) string {
-	return fit(c.dir.fromRoot(text), c.a.Secrets)
+func (c *chunk) message(text string) string { return c.said(verdict{message: text}) }
+
+// said is the message of a verdict, and its properties after that.
+func (c *chunk) said(v verdict) string {
+	properties := junit.Appendix(hideIn(v.properties, c.a.Secrets))
+	return fit(c.dir.fromRoot(v.message), labmesh.CaseMessageBytesMax-len(properties), c.a.Secrets) + properties
 }
 
 func encode(v any) json.RawMessage {

@@ -233,7 +233,7 @@ func (c *commandRun) readReport() (seen map[string]bool, err error) {
 // caseOf says which file of the run a test case belongs to.
 func (c *commandRun) caseOf(t junit.Result) verdict {
 	t.Class, t.Name = c.dir.fromRoot(t.Class), c.dir.fromRoot(t.Name)
-	v := verdict{file: c.fileOf(t), name: t.Name, verdict: t.Verdict, seconds: t.Seconds, message: t.Message}
+	v := verdict{file: c.fileOf(t), name: t.Name, verdict: t.Verdict, seconds: t.Seconds, message: t.Message, properties: t.Properties}
 	switch {
 	case t.Class == "test" && slices.Contains(c.files, t.Name): // a file as a whole, as Node has it
 		v.file, v.name = t.Name, ""

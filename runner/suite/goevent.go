@@ -18,6 +18,7 @@ type goEvent struct {
 	Elapsed     float64
 	Output      string
 	FailedBuild string
+	Key, Value  string // of t.Attr
 }
 
 // parseGoEvent reads a line. One that is no event is output of a program.

@@ -160,6 +160,8 @@ func (s *goSession) ofTest(t *goTest, top string, e goEvent) {
 			t.panics = true
 		}
 		addTo(t.texts, e.Test, e.Output)
+	case "attr":
+		t.attribute(e)
 	case "pass", "fail", "skip":
 		s.end(t, top, e)
 	}
@@ -178,7 +180,9 @@ func (s *goSession) end(t *goTest, top string, e goEvent) {
 		s.panic, v.verdict = s.panic || s.want.of(top) != "", labmesh.TestCrashed
 		v.message = fmt.Sprintf("crashed while running %s: %s\n%s", top, goEnding(process.Exit{}, nil, v.message), v.message)
 	}
+	v.properties = t.attributes[e.Test]
 	delete(t.texts, e.Test)
+	delete(t.attributes, e.Test)
 	if e.Test != top {
 		if n := len(t.subs); n < casesMax || v.verdict.Bad() && n < 2*casesMax || s.want[e.Test] != "" { // a failure has the reason for that of its test
 			t.subs = append(t.subs, v)

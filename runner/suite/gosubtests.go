@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/junit"
 )
 
 // goTest is a test at the top of a package that has begun.
@@ -25,6 +26,8 @@ type goTest struct {
 	forks  map[string]bool // the test and subtests that have parallel subtests within them
 	forked time.Time       // when its first parallel subtest went on
 
+	attributes map[string][]junit.Property // of the test and of subtests that have not ended
+
 	namesake bool // it stands for two, of the packages a and a_test: the second began while the first was paused
 	resumed  bool // the parallel tests have begun
 }
@@ -41,6 +44,16 @@ func (t *goTest) follow(e goEvent) {
 		for name := range around(e.Test) {
 			t.forks[name] = true
 		}
+	}
+}
+
+// attribute takes what the test or a subtest says of itself by t.Attr.
+func (t *goTest) attribute(e goEvent) {
+	if t.attributes == nil {
+		t.attributes = map[string][]junit.Property{}
+	}
+	if len(t.attributes[e.Test]) < junit.PropertiesMax {
+		t.attributes[e.Test] = append(t.attributes[e.Test], junit.Property{Name: junit.Text(e.Key), Value: junit.Text(e.Value)})
 	}
 }
 

@@ -39,7 +39,7 @@ func TestAMessageThatIsCutKeepsItsReason(t *testing.T) {
 		frames + "E   " + raised + "--- Captured stdout call ---\n" + frames,
 		"Traceback (most recent call last):\n" + frames + raised,
 	} {
-		if got := fit(text, secrets); junit.Reason(got) != want || len(got) > labmesh.CaseMessageBytesMax || strings.Contains(got, "Z") {
+		if got := fit(text, labmesh.CaseMessageBytesMax, secrets); junit.Reason(got) != want || len(got) > labmesh.CaseMessageBytesMax || strings.Contains(got, "Z") {
 			t.Errorf("the reason is %q in %d bytes", junit.Reason(got), len(got))
 		}
 	}

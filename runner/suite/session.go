@@ -13,6 +13,7 @@ import (
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/internal/portable"
+	"github.com/labmesh/labmesh/junit"
 	"github.com/labmesh/labmesh/process"
 	"github.com/labmesh/labmesh/worker"
 )
@@ -31,6 +32,8 @@ type event struct {
 	Modules []string            `json:"modules"`
 	Setups  starts              `json:"setups"` // at the end: what tests share took so long, by file or class; "" is the session
 	Ahead   []string            `json:"ahead"`  // which comes next, or has just begun; none at the end
+
+	Properties []junit.Property `json:"properties"` // that a test has recorded
 }
 
 // Kinds of event.
@@ -225,7 +228,7 @@ func (s *session) end(e event) {
 	switch e.Verdict {
 	case labmesh.TestPassed, labmesh.TestFailed, labmesh.TestError, labmesh.TestSkipped, labmesh.TestXFailed, labmesh.TestXPassed:
 		if e.Of != "" { // nobody would miss it
-			s.say(e.ID, e.Verdict, e.Seconds, e.Text)
+			s.say(e.ID, e.Verdict, e.Seconds, e.Text, e.Properties...)
 			return
 		}
 		s.sayLast()
@@ -240,12 +243,12 @@ func (s *session) end(e event) {
 func (s *session) sayLast() {
 	if e := s.last; e != nil {
 		s.last = nil
-		s.say(e.ID, e.Verdict, e.Seconds, e.Text)
+		s.say(e.ID, e.Verdict, e.Seconds, e.Text, e.Properties...)
 	}
 }
 
 // say records the verdict on a case.
-func (s *session) say(id string, v labmesh.TestVerdict, seconds float64, message string) {
+func (s *session) say(id string, v labmesh.TestVerdict, seconds float64, message string, properties ...junit.Property) {
 	if s.cases[id] && s.c.ended[id] && v.Bad() {
 		s.bad-- // it ran again, and explains the exit code
 	}
@@ -262,7 +265,7 @@ func (s *session) say(id string, v labmesh.TestVerdict, seconds float64, message
 	if s.from >= 0 {
 		log = span(s.c.stream(), s.from, s.c.printed())
 	}
-	s.c.record(verdict{id: id, file: file, name: name, params: params, verdict: v, seconds: seconds, message: message, log: log})
+	s.c.record(verdict{id: id, file: file, name: name, params: params, verdict: v, seconds: seconds, message: message, log: log, properties: properties})
 }
 
 // awaitOutput waits a moment where nothing of a failure is in the log yet: what was printed before a

@@ -51,8 +51,7 @@ func clipWith(text, note string, most int) string {
 
 // fit cuts the message of a case to its size, and keeps its reason and what could not be torn down: verdicts go by that.
 // Secrets are hidden first: nobody would know half of one.
-func fit(message string, secrets map[string]string) string {
-	const most = labmesh.CaseMessageBytesMax
+func fit(message string, most int, secrets map[string]string) string {
 	if len(message) <= most {
 		return clip(message, most)
 	}
@@ -66,6 +65,18 @@ func fit(message string, secrets map[string]string) string {
 		note += clipName(down) + "\n"
 	}
 	return clipWith(message, note, most)
+}
+
+// hideIn is properties without secrets. They are hidden before they are encoded, which might change them.
+func hideIn(properties []junit.Property, secrets map[string]string) (hidden []junit.Property) {
+	if len(properties) == 0 {
+		return nil
+	}
+	r := output.NewRedactor(secrets)
+	for _, p := range properties {
+		hidden = append(hidden, junit.Property{Name: junit.Text(r.String(p.Name.Plain())), Value: junit.Text(r.String(p.Value.Plain()))})
+	}
+	return hidden
 }
 
 // clipName makes a name fit; one that was too long stays unlike all others.

@@ -44,9 +44,9 @@ var parts = strings.NewReplacer(
 	"{sha}", "coalesce(json_extract_string(t.labels, '$.git_sha'), json_extract_string(t.labels, '$.commit'))",
 	"{branch}", "json_extract_string(t.labels, '$.branch')",
 	"{suite}", "regexp_replace(t.name, ', ((chunk|opening) [0-9]+|collection)$', '')",
-	// What a message says in the end: those of pytest and Python begin with the way there.
+	// What a message says in the end: those of pytest and Python begin with the way there. Properties (junit.Appendix) are no part of it.
 	"{gist}", `left(coalesce(nullif(regexp_extract(message, '(?m)^E +(\S.*)$', 1), ''),
-		nullif(regexp_extract(message, 'Traceback \(most recent call last\):\n(?:[ \t].*\n|\n)*(\S.*)', 1), ''), trim(message)), 300)`,
+		nullif(regexp_extract(message, 'Traceback \(most recent call last\):\n(?:[ \t].*\n|\n)*(\S.*)', 1), ''), trim(split_part(message, e'\n--- properties ---\n', 1))), 300)`,
 	// A text without what differs from run to run: ids and addresses, paths, numbers.
 	"{alike}", `regexp_replace(text, '0x[0-9a-fA-F]+|\b[0-9a-fA-F]{4,}(-[0-9a-fA-F]{4,})+\b|\b[0-9a-f]*[0-9][0-9a-f]{7,}\b|([A-Za-z]:)?([\\/][^\s\\/:'',;()]+){2,}|[0-9]+([.:,][0-9]+)*', '…', 'g')`,
 	"{page}", "LIMIT greatest(least(coalesce(TRY_CAST($limit AS BIGINT), 50), 500), 1) OFFSET greatest(coalesce(TRY_CAST($from AS BIGINT), 0), 0)",

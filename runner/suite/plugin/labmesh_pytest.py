@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 from labmesh_order import Order, tear_down
-from labmesh_reports import judge, reason, sections, subtest
+from labmesh_reports import judge, properties, reason, sections, subtest
 from labmesh_seat import seated
 from labmesh_shared import excuses, fixture_line, shared_by, stints, takes_down
 from labmesh_status import Status
@@ -246,7 +246,7 @@ class Plugin:
             text += self.unmet
         name = run.get("of", run["id"])
         self.times[name] += 1
-        self.events.write("end", **run, verdict=verdict, seconds=round(self.watch.own, 6), text=self.helpers.clip(self.helpers.with_root(text)))
+        self.events.write("end", **run, verdict=verdict, seconds=round(self.watch.own, 6), text=self.helpers.clip(self.helpers.with_root(text)), **properties(reports))
         reports[:], self.watch.own = [], 0
         if self.plan.get("fail_fast") and verdict in ("failed", "error") and name not in self.plan.get("quarantine", ()):
             self.config.labmesh_session.shouldstop = "fail fast"

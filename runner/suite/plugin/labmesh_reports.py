@@ -18,6 +18,32 @@ def subtest(report: "TestReport") -> str:
         return "a subtest"
 
 
+PROPERTY_MAX = 2048  # characters of a name or a value: a longer one has no room in a result
+PROPERTIES_MAX = 8 * PROPERTY_MAX  # and of all that an event takes
+
+
+def text_of(thing: object) -> str:
+    try:
+        text = str(thing)
+    except Exception:
+        return "<%s>" % type(thing).__name__
+    return text if len(text) <= PROPERTY_MAX else "[labmesh: %d characters left out]" % len(text)  # half of a secret would not be hidden
+
+
+def properties(reports: "list[TestReport]") -> "dict[str, list[dict[str, str]]]":
+    """What a test has recorded, as a field of its event. Each report has all that came before it."""
+    kept, size = [], 0
+    try:
+        for name, value in getattr(reports[-1], "user_properties", ()):
+            kept.append({"name": text_of(name), "value": text_of(value)})
+            size += len(str(kept[-1]))
+            if size > PROPERTIES_MAX:
+                break
+    except (TypeError, ValueError):  # they are no pairs, which pytest minds only when it writes JUnit
+        pass
+    return {"properties": kept} if kept else {}
+
+
 def reason(report):
     if isinstance(report.longrepr, tuple) and len(report.longrepr) == 3:
         text = str(report.longrepr[2])
