@@ -12,6 +12,7 @@ var (
 	captured   = regexp.MustCompile(`(?m)\n---+ ?(Captured .*|.* ---)$`) // from here on is what the test printed
 	pytestSays = regexp.MustCompile(`(?m)\nE(?: +(.*))?$(?:\nE(?: .*)?$)*`)
 	goSays     = regexp.MustCompile(`(?m)\A\s*([\pL\pN_./-]+\.go:\d+:(?:\d+:)?)[ \t]*(.*)$`)
+	goCycle    = regexp.MustCompile(`(?m)\A(package \S+)\n(?:\s+imports .*\n)*?\s+imports .*: (import cycle not allowed.*)$`)
 	goBuilds   = regexp.MustCompile(`^\s*(?:# .*\n)+`) // names what was not built
 	testify    = regexp.MustCompile(`(?m)^\s*Error:\s+(\S.*)$`)
 	batsSays   = regexp.MustCompile("(?m)\n\\((?:in|from) [^)]*\\)\n +(`.*)$")
@@ -152,6 +153,9 @@ func ofGo(text string) string {
 	}
 	if m := example.FindStringSubmatch(text); m != nil {
 		return difference(m[1], m[2])
+	}
+	if m := goCycle.FindStringSubmatch(text); m != nil {
+		return m[1] + ": " + m[2]
 	}
 	m := goSays.FindStringSubmatch(text)
 	if m == nil {

@@ -79,6 +79,7 @@ func TestTheReasonIsTheLineThatSaysWhatWasWrong(t *testing.T) {
 		"pytest could not collect: exit code 4\nERROR: usage: x\npytest.main(): error: no\n  rootdir: .": "no",
 
 		"E   AssertionError: \nE   Arrays are not equal\nE   more":                                                 "AssertionError: Arrays are not equal",
+		"# m/b\npackage m/b\n\timports m/c from b.go\n\timports m/b from c.go: import cycle not allowed\n":         "package m/b: import cycle not allowed",
 		"a.cc:3\nValue of: ok\n  Actual: false":                                                                    "a.cc:3: Value of: ok",
 		"a_test.go:9: \n    got 1\n--- FAIL: TestA (0.00s)":                                                        "a_test.go:9: got 1",
 		"--- FAIL: ExampleA (0.00s)\ngot:\na\nb\nwant:\na\nc":                                                      `got "b", want "c"`,

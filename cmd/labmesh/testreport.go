@@ -180,6 +180,17 @@ func (p *page) uncollected(faults []suite.Fault) {
 	}
 }
 
+// called is the word for several cases: those that could not be collected are no tests.
+func (p *page) called(cases []*suite.Result) string {
+	switch {
+	case slices.ContainsFunc(cases, func(r *suite.Result) bool { return r.Case.ID != r.Case.File }):
+		return "tests"
+	case p.rep.Framework == suiterun.Go:
+		return "packages"
+	}
+	return "files"
+}
+
 // list prints warnings, and faults in a line each: how it ended, which test, and the reason.
 func (p *page) list(faults []suite.Fault, warnings []string) {
 	if p.Len() > 0 && len(faults)+len(warnings) > 0 {
@@ -204,7 +215,7 @@ func (p *page) list(faults []suite.Fault, warnings []string) {
 			for _, r := range f.Cases[:min(n, namesOfFault)] {
 				first = append(first, printable(r.Case.ID))
 			}
-			if name, names = fmt.Sprintf("%d tests", n), strings.Join(first, ", "); n > namesOfFault {
+			if name, names = fmt.Sprintf("%d %s", n, p.called(f.Cases)), strings.Join(first, ", "); n > namesOfFault {
 				names += fmt.Sprintf(" and %d more", n-namesOfFault)
 			}
 		}

@@ -63,7 +63,7 @@ func parseTarget(word string, imports bool) (t target, err error) {
 			return t, nil
 		}
 	}
-	if err != nil && strings.Contains(path, "...") {
+	if err != nil && (strings.Contains(path, "...") || path == "work" && holds("go.work", "")) {
 		return t, refuse("%s: of Go's patterns only DIRECTORY/... is known; $(go list %[1]s) names its packages", word)
 	}
 	if err != nil {
