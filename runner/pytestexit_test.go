@@ -36,7 +36,8 @@ func TestASessionThatEndsBadlyOutsideATestFailsTheSuite(t *testing.T) {
 def pytest_runtestloop():
     yield
     pytest.exit("a leak", 7)
-`}
+`, "exit code 1: time is up\n": `def pytest_runtest_teardown(item): item.session.shouldfail = "time is up"`,
+		"exit code 1: OSError: left open\n": `def pytest_unconfigure(): raise OSError("left open" + "\nand more" * 500)`}
 	if !testing.Short() { // the interpreter has ten seconds to end
 		confs["exit code 3"] = `import threading, time
 def pytest_sessionfinish(session):
@@ -67,4 +68,27 @@ func TestExitHandlersHaveTheirSay(t *testing.T) {
 			runChunk(t, tree, suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_a"), CaseTimeout: 10}).want(t, "pytest::", labmesh.TestError, says)
 		})
 	}
+}
+
+// TestAFailureOfAnEarlierTryCountsAsPytestCountsIt: pytest-rerunfailures takes failed subtests back, from some version on.
+func TestAFailureOfAnEarlierTryCountsAsPytestCountsIt(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const f, conf = "test_a.py::", `import copy
+def pytest_runtest_call(item):
+    from _pytest.reports import TestReport
+    failed = TestReport(item.nodeid, item.location, {}, "failed", "a subtest", "call")
+    again = copy.copy(failed)
+    again.outcome = "rerun"
+    item.ihook.pytest_runtest_logreport(report=failed)
+    item.ihook.pytest_runtest_logreport(report=again)
+    item.session.testsfailed -= "back" in item.name
+def pytest_report_teststatus(report):
+    return ("rerun", "R", "RERUN") if report.outcome == "rerun" else None
+`
+	c := runChunk(t, map[string]string{"conftest.py": conf, "test_a.py": "def test_counts(): pass\ndef test_back(): pass\ndef test_back_and_bad(): assert 0, 'anew'\n"},
+		suite.Config{Framework: suite.Pytest, Cases: ids(f + "test_counts " + f + "test_back " + f + "test_back_and_bad")})
+	c.want(t, f+"test_counts", labmesh.TestFailed, "a subtest")
+	c.want(t, f+"test_back", labmesh.TestPassed, "")
+	c.want(t, f+"test_back_and_bad", labmesh.TestFailed, "anew")
 }

@@ -32,6 +32,7 @@ from labmesh_status import Status
 sys.path.remove(HERE)
 
 CAPTURE_MAX = 1 << 20  # bytes of captured output that are kept, from its beginning and its end each
+REASON_MAX = 1000  # characters
 NO_TESTS = 5  # exit code of pytest
 WARNINGS_MAX, WARNING_MAX = 100, 300  # of one interpreter, and characters of each
 
@@ -44,6 +45,7 @@ class Plugin:
         self.events = events
         self.stack = helpers.open_stack(plan)
         self.reports = []  # of the test at hand
+        self.earlier = 0  # how many of them are failures in tries before its last
         self.beside, self.unannounced = {}, {}  # and of those that a plugin runs itself, perhaps several at once: with a start, and without
         self.watch = watch
         self.finished = None  # its run, once a try of it has ended
@@ -85,9 +87,12 @@ class Plugin:
     def pytest_sessionstart(self, session):
         self.helpers.dump_on_crash(self.stack)
 
-    def pytest_sessionfinish(self):
+    def pytest_sessionfinish(self, session):
         """The summary is to have what plugins add. Pytest's own part of it was printed: each failure as it came."""
         self.events.write("ahead", ahead=[])  # what is left is to tear down, as after --maxfail
+        why = session.shouldfail or session.shouldstop
+        if isinstance(why, str):
+            self.events.write("stopped", text=first_line(why))
         terminal = self.config.pluginmanager.get_plugin("terminalreporter")
         if terminal is not None:
             self.config.option.tbstyle, terminal.reportchars = "no", ""
@@ -167,7 +172,7 @@ class Plugin:
 
     def begin(self):
         """A test begins. Plugins may try it several times, each with a start and a finish in the log."""
-        self.reports, self.finished, self.said = [], None, False
+        self.reports, self.earlier, self.finished, self.said = [], 0, None, False
         self.watch.own = 0
 
     def at_hand(self, nodeid: str) -> bool:
@@ -219,6 +224,7 @@ class Plugin:
             self.events.write("in use")
         if report.outcome == "rerun":
             reports[:] = [r for r in reports if r.failed]  # what this try passed does not count
+            self.earlier = len(reports) if reports is self.reports else self.earlier
             return
         reports.append(report)
         if report.failed:
@@ -400,7 +406,7 @@ def hooks(pytest, plugin, needs, cover, machine):
             if plugin.claims.is_given(item):
                 yield
                 return
-            session, before = item.session, item.session.items
+            session, before, failed = item.session, item.session.items, item.session.testsfailed
             plugin.order.begin(item)
             plugin.arrive(item)
             plugin.prepare(item)
@@ -412,6 +418,8 @@ def hooks(pytest, plugin, needs, cover, machine):
             plugin.within, session.items = False, before
             if not (plugin.said or took.excinfo):
                 plugin.silent[item.nodeid] = True
+            if session.testsfailed == failed:  # the plugin that tried it again has taken its subtests back
+                del plugin.reports[:plugin.earlier]
             plugin.end(plugin.finished, plugin.reports)
             if plugin.order.over is not item:  # another process took it down
                 plugin.order.look(item)
@@ -499,6 +507,12 @@ def only(name, seen):
     """The name, or for the second of that name name[2]."""
     n = seen[name] = seen.get(name, 0) + 1
     return name if n == 1 else only("%s[%d]" % (name, n), seen)
+
+
+def first_line(text: str) -> str:
+    """Of a reason. One that is too long is left out whole: half of a secret would not be hidden."""
+    line = text.partition("\n")[0]
+    return line if len(line) <= REASON_MAX else ""
 
 
 def not_known(names: "list[str]") -> str:
@@ -634,7 +648,11 @@ def main():
         plugin = Plugin(pytest, helpers, plan, events, watch)
         sys.argv[:] = as_typed(paths, given)
         access = os.access  # tests may leave mocks behind
-        code = int(pytest.main(args, plugins=[plugin, hooks(pytest, plugin, needs, cover, machine)]))
+        try:
+            code = int(pytest.main(args, plugins=[plugin, hooks(pytest, plugin, needs, cover, machine)]))
+        except Exception as e:  # as for a file that is found open at the end, under -W error: its traceback is too long to be kept
+            events.write("stopped", text="%s: %s" % (type(e).__name__, first_line(str(e))))
+            raise
         failed_by = plugin.status.set_by
         if code == NO_TESTS and not plan.get("collect") and plugin.order.over is None:
             code = 0  # all that it was to run skipped itself, or others run it
