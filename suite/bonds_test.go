@@ -78,6 +78,18 @@ func TestInterpretersThatHaveCollectedTakeWholeFiles(t *testing.T) {
 	}
 }
 
+// TestNoInterpreterStartsForAFileBesideOneThatIsIdle: a small suite would take twice as long.
+func TestNoInterpreterStartsForAFileBesideOneThatIsIdle(t *testing.T) {
+	t.Parallel()
+	q := suite.New(casesOf("a", "b", "c"), suite.Options{Divisible: true, Together: suite.File, Overhead: 1})
+	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 2, Speed: 1}, {ID: "w2", Slots: 1, Speed: 1}})
+	c := q.Opened("w1", suite.Nothing, start)
+	q.Started(c.ID, start)
+	if orders := q.Next(start); len(orders) != 1 || orders[0].Extend != c.ID || len(orders[0].Cases) != 3 {
+		t.Errorf("%+v", orders)
+	}
+}
+
 // TestALongCaseIsLeftToWhoEndsItSooner, also where it is more than half of what is left: no test can be split.
 func TestALongCaseIsLeftToWhoEndsItSooner(t *testing.T) {
 	t.Parallel()

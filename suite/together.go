@@ -11,7 +11,7 @@ import (
 func (p *plan) whole(s slot) []*item {
 	goal, _ := p.goal(s)
 	f := p.q.opts.filler(s, math.Inf(1))
-	order := p.q.backlog.by(s.w, (*group).total)
+	order := slices.DeleteFunc(p.q.backlog.by(s.w, (*group).total), func(g *group) bool { return p.endsSoonerOnward(s, g) })
 	if slices.ContainsFunc(order, (*group).unsteady) {
 		f.room, f.told = f.room/2, false // the rest is for their places
 	}
@@ -35,6 +35,14 @@ func (p *plan) whole(s slot) []*item {
 func (p *plan) comesTo(g *group) bool {
 	return !g.unsteady() && slices.ContainsFunc(p.slots, func(s slot) bool {
 		return s.last != nil && s.last.grows && !s.last.recalled && s.last.reach() < g.first() && s.w.can(g.waiting[0])
+	})
+}
+
+// endsSoonerOnward reports whether an interpreter that is there, and has little to do, would end a group sooner than a fresh one in a slot.
+func (p *plan) endsSoonerOnward(s slot, g *group) bool {
+	return slices.ContainsFunc(p.slots, func(o slot) bool {
+		return o.grows() && o.idle() && o.begins()+g.seconds/o.w.Speed() < s.begins()+g.seconds/s.w.Speed() &&
+			g.first() > o.last.reach() && !g.unsteady() && !slices.ContainsFunc(g.waiting, o.w.cannot)
 	})
 }
 
