@@ -118,7 +118,7 @@ func (p *Suite) address(targets []target) error {
 			p.Files = append(p.Files, rel)
 		case p.Framework != suiterun.Go:
 			p.Paths = append(p.Paths, rel+t.node)
-			p.Counted += pythonTests(t)
+			p.Counted = max(p.Counted+pythonTests(t), 1) // doctests and notebooks are not seen
 			p.AsksThreads = p.AsksThreads || asksForThreads(t)
 			p.takeBuilt(rel)
 		case t.imported && !t.all && t.node == "":

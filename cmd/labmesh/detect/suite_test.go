@@ -317,6 +317,15 @@ func TestLinkedDirectoriesHoldTests(t *testing.T) {
 	}
 }
 
+// TestASuiteWithoutTestFilesCountsAsOne: else one interpreter would collect its doctests, and another run them.
+func TestASuiteWithoutTestFilesCountsAsOne(t *testing.T) {
+	t.Parallel()
+	root := tree(t, map[string]string{"pytest.ini": "", "lib.py": ""})
+	if p := must.Get(Find(Ask{Words: []string{root}, Args: []string{"--doctest-modules"}}))(t); p.Counted != 1 {
+		t.Errorf("%d files", p.Counted)
+	}
+}
+
 func TestPytestIsConfiguredToStop(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
