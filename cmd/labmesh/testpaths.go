@@ -1,6 +1,7 @@
 package main
 
 import (
+	"os"
 	"slices"
 	"strings"
 
@@ -14,18 +15,42 @@ func configuredPaths(args []string) []string {
 	return detect.TestPaths(file, overrides, slices.Contains(args, "--pyargs"))
 }
 
-// defaultPaths are what runs where no path is given, with the arguments for pytest.
+// defaultPaths are what runs where no path stands before --, with the arguments for pytest.
 func (f *testFlags) defaultPaths(a *app, rest []string) (paths, args []string, err error) {
 	paths = configuredPaths(rest)
 	f.framework = orElse(f.framework, string(suiterun.Pytest))
 	if len(paths) == 0 || f.command != "" || f.framework != string(suiterun.Pytest) || len(rest) > 0 && !strings.HasPrefix(rest[0], "-") {
 		return nil, nil, usagef("labmesh test: it takes test files before --, e.g. labmesh test tests/test_model.py, or . for all that is here")
 	}
+	if named, others := pathsAmong(rest); len(named) > 0 { // pytest passes over its testpaths then
+		return named, others, nil
+	}
 	a.note("labmesh: the testpaths of pytest: %s", shorten(printable(strings.Join(paths, " ")), testNameChars))
 	if file := detect.Shadowed(paths); file != "" {
 		rest = append([]string{"-c", file}, rest...)
 	}
 	return paths, rest, nil
+}
+
+// pytestSwitches are options without a value, besides those of pytestOptions.
+var pytestSwitches = strings.Fields(`--doctest-modules --doctest-continue-on-failure --strict --strict-markers --strict-config --disable-warnings --no-header --no-summary
+	--quiet --showlocals --full-trace --runxfail --cache-clear --noconftest --keep-duplicates --setup-show --no-cov --cov-branch --cov-append --snapshot-update`)
+
+// pathsAmong parts the arguments of pytest into the paths of tests and all others. What follows an unknown option may be its value.
+func pathsAmong(args []string) (paths, others []string) {
+	mayBeValue := false
+	for _, w := range pytestWords(args) {
+		file, _, _ := strings.Cut(w.name, "::")
+		option := strings.HasPrefix(w.name, "-")
+		if _, err := os.Stat(file); !option && err == nil && !mayBeValue {
+			paths = append(paths, w.name)
+		} else {
+			others = append(others, w.given...)
+		}
+		_, known := pytestOptions[w.name]
+		mayBeValue = option && !known && !w.valued && !slices.Contains(pytestSwitches, w.name)
+	}
+	return paths, others
 }
 
 // notePaths says where other tests may run than the paths were meant to name.
