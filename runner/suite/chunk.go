@@ -174,7 +174,7 @@ func (c *chunk) record(v verdict) {
 		c.ended[v.id] = true
 	}
 	t := labmesh.TestCase{Suite: c.conf.Suite, Framework: c.label, File: clipName(v.file), Name: clipName(v.name), Params: clipName(v.params),
-		Verdict: v.verdict, Seconds: max(v.seconds, 0), Try: max(c.conf.Try, 1), Message: c.said(v), Log: v.log}
+		Verdict: v.verdict, Seconds: max(v.seconds, 0), Try: max(c.conf.Try, 1), Message: c.message(v.message, v.properties...), Log: v.log}
 	t.Quarantined = v.pardoned || v.id != "" && (c.quarantine[v.id] || (c.conf.Share != nil || len(c.a.Secrets) > 0) && likeAny(c.conf.Quarantine, v.id)) || v.file != "" && c.quarantine[v.file] || c.quarantine[v.file+"::"+v.name]
 	if top, _, sub := strings.Cut(v.name, "/"); sub && c.conf.Framework == Go && c.quarantine[v.file+"::"+top] {
 		t.Quarantined = true
@@ -310,13 +310,10 @@ func span(s output.Stream, from, to int64) string {
 	return fmt.Sprintf("%s:%d-%d", s, from, to)
 }
 
-// message is text as it goes with a case.
-func (c *chunk) message(text string) string { return c.said(verdict{message: text}) }
-
-// said is the message of a verdict, and its properties after that.
-func (c *chunk) said(v verdict) string {
-	properties := junit.Appendix(hideIn(v.properties, c.a.Secrets))
-	return fit(c.dir.fromRoot(v.message), labmesh.CaseMessageBytesMax-len(properties), c.a.Secrets) + properties
+// message is text as it goes with a case, with the properties of that at its end.
+func (c *chunk) message(text string, properties ...junit.Property) string {
+	end := junit.Appendix(hideIn(properties, c.a.Secrets))
+	return fit(c.dir.fromRoot(text), labmesh.CaseMessageBytesMax-len(end), c.a.Secrets) + end
 }
 
 func encode(v any) json.RawMessage {

@@ -100,7 +100,7 @@ type closing struct {
 	doneAt   time.Time
 	code     int    // with which it meant to exit when it was done
 	failedBy string // the plugin that has set that code, though tests had failed too
-	stopped  string // why the framework says that it has stopped
+	stopped  string // why the framework says that it has stopped, for the end of a sentence
 	exiting  bool
 	lingered bool // it was done, and had to be killed
 }
@@ -211,7 +211,9 @@ func (s *session) line(line []byte) {
 	case kindInUse:
 		s.c.turn.suspect = true
 	case kindStopped:
-		s.stopped = e.Text
+		if e.Text != "" && s.interrupt == "" {
+			s.stopped = ": " + e.Text
+		}
 	case kindInterrupted:
 		s.interrupt, s.well = e.Text, e.Verdict == labmesh.TestSkipped
 	case kindExiting:
@@ -388,7 +390,7 @@ func (s *session) conclude(exit process.Exit, err error) (more bool) {
 		return true
 	case !s.done && s.ended > 0:
 		if died && s.found.importing == "" { // else the tests of a file have crashed
-			s.failedOutside("between two tests, or after the last, it ended", s.withWhy(how))
+			s.failedOutside("between two tests, or after the last, it ended", how+s.stopped)
 		}
 		return true
 	case s.plan.Share != nil && !s.found.listed && s.c.conf.Suite != "" && exit.Code == badUsage:
@@ -396,7 +398,7 @@ func (s *session) conclude(exit process.Exit, err error) (more bool) {
 	case s.ended > 0:
 		explained := exit.Code == testsFailed && (s.c.badCases() > s.bad || len(s.found.broken) > 0)
 		if died && !explained {
-			s.failedOutside("after the last of its tests it failed", s.withWhy(how))
+			s.failedOutside("after the last of its tests it failed", how+s.stopped)
 		} else if died && s.failedBy != "" {
 			s.failedOutside("after the last of its tests it failed", "the exit status was set by "+s.failedBy)
 		}
@@ -419,14 +421,6 @@ func (s *session) fellOverOthers() bool {
 // fellImporting says that a file ended the interpreter, and what was heard of it last.
 func (s *session) fellImporting(how string) string {
 	return fmt.Sprintf("crashed while importing %s: %s\n%s", s.found.importing, how, strings.TrimSpace(s.c.stackText(s.plan.Stack)+"\n"+s.c.lastWords()))
-}
-
-// withWhy is how the interpreter ended, with what its framework has said of that.
-func (s *session) withWhy(how string) string {
-	if s.stopped == "" || s.interrupt != "" {
-		return how
-	}
-	return how + ": " + s.stopped
 }
 
 // failedOutside records what went wrong with the interpreter while no test ran.
