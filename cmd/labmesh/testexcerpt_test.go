@@ -34,3 +34,13 @@ func TestAGoPackageThatDoesNotBuildHasItsLine(t *testing.T) {
 		t.Errorf("%q", p.String())
 	}
 }
+
+func TestWhatCouldNotBeCollectedIsNotCalledTests(t *testing.T) {
+	t.Parallel()
+	for framework, want := range map[suiterun.Framework]string{suiterun.Go: "ERROR 2 packages - no", suiterun.Pytest: "ERROR 2 files - no"} {
+		p := page{a: &app{noColor: true}, rep: &suiterun.Report{Framework: framework}}
+		if p.list(suite.Uncollected([]suite.CollectError{{File: "./b", Message: "no"}, {File: "./c", Message: "no"}}), nil); !strings.HasPrefix(p.String(), want) {
+			t.Errorf("%q", p.String())
+		}
+	}
+}

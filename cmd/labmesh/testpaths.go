@@ -36,7 +36,7 @@ func (f *testFlags) defaultPaths(a *app, rest []string) (paths, args []string, e
 var pytestSwitches = strings.Fields(`--doctest-modules --doctest-continue-on-failure --strict --strict-markers --strict-config --disable-warnings --no-header --no-summary
 	--quiet --showlocals --full-trace --runxfail --cache-clear --noconftest --keep-duplicates --setup-show --no-cov --cov-branch --cov-append --snapshot-update`)
 
-// pathsAmong parts the arguments of pytest into the paths of tests and all others. What follows an unknown option may be its value.
+// pathsAmong parts the arguments of pytest into the paths of tests and all others. What follows an unknown option may be its values.
 func pathsAmong(args []string) (paths, others []string) {
 	mayBeValue := false
 	for _, w := range pytestWords(args) {
@@ -47,8 +47,9 @@ func pathsAmong(args []string) (paths, others []string) {
 		} else {
 			others = append(others, w.given...)
 		}
-		_, known := pytestOptions[w.name]
-		mayBeValue = option && !known && !w.valued && !slices.Contains(pytestSwitches, w.name)
+		if _, known := pytestOptions[w.name]; option {
+			mayBeValue = !known && !w.valued && !slices.Contains(pytestSwitches, w.name)
+		}
 	}
 	return paths, others
 }

@@ -81,7 +81,7 @@ func TestWithoutAPathPytestHasItsOwn(t *testing.T) {
 	a := &app{err: &said}
 	for args, want := range map[string]string{"": "t checks.py", "-o testpaths=t": "t -c pytest.ini -o testpaths=t", "-c none.ini": "", "t/test_a.py": "",
 		"-xq t/test_a.py::test_b checks.py -k t": "t/test_a.py::test_b checks.py -x -q -k t", "--doctest-modules t": "t --doctest-modules",
-		"--ignore t --cov t --data t": "t checks.py --ignore t --cov t --data t", "--own t/test_a.py": "t checks.py --own t/test_a.py",
+		"--ignore t --cov t --data t": "t checks.py --ignore t --cov t --data t", "--own t t/test_a.py": "t checks.py --own t t/test_a.py",
 	} {
 		f := &testFlags{}
 		if got, rest, err := f.defaultPaths(a, strings.Fields(args)); strings.Join(append(got, rest...), " ") != want || (exitCode(err) == exitUsage) != (want == "") || f.framework != "pytest" {
