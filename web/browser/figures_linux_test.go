@@ -169,7 +169,7 @@ func readers(b *testing.B, n *lab.Node, count int, path string, work func()) {
 	for range count {
 		r := must.Get(http.NewRequestWithContext(b.Context(), http.MethodGet, n.URL()+path, http.NoBody))(b)
 		r.Header.Set("X-API-Key", n.Key())
-		reply := must.Get(http.DefaultClient.Do(r))(b) //nolint:bodyclose // by its reader
+		reply := must.Get(http.DefaultClient.Do(r))(b)
 		reading.Go(func() {
 			defer reply.Body.Close()
 			_, _ = io.Copy(io.Discard, reply.Body) // until the benchmark is over
