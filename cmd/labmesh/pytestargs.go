@@ -52,6 +52,7 @@ var pytestOptions = map[string]pytestOption{
 	"-c": {kind: located, value: true}, "--config-file": {kind: located, value: true}, "--cov-config": {kind: located, value: true}, "--rootdir": {kind: located, value: true},
 
 	"-k": {value: true}, "-m": {value: true}, "-p": {value: true}, "-o": {value: true}, "--override-ini": {value: true}, "-W": {value: true}, "--max-warnings": {value: true}, "-q": {}, "-s": {}, "-l": {},
+	"--tb": {value: true}, "--capture": {value: true}, "--color": {value: true}, "--import-mode": {value: true}, "--log-level": {value: true}, "--log-cli-level": {value: true},
 	"-r": {kind: ours, value: true}, "-v": {kind: ours}, "--verbose": {kind: ours},
 
 	"--pdb": {refused, false, noTerminal}, "--trace": {refused, false, noTerminal}, "--pdbcls": {refused, true, noTerminal}, "-f": {refused, false, noTerminal}, "--looponfail": {refused, false, noTerminal},
