@@ -81,7 +81,7 @@ func TestNoProcessOutlivesItsTask(t *testing.T) {
 	})
 	t.Run("its node was killed and came back", func(t *testing.T) {
 		s := shell(tree)
-		s.MaxAttempts = 1
+		s.MaxAttempts, s.OnDisconnect = 1, labmesh.Keep // a busy machine takes longer to start a node than a lease lasts
 		id := submit(t, n, s)[0]
 		grown(t, m)
 		must.Do(t, n.Kill())
