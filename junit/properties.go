@@ -13,8 +13,8 @@ const propertiesMark = "\n--- properties ---\n"
 
 // Property is something that a test has said of itself, or that is known of its run. A case may have several of one name.
 type Property struct {
-	Name  Text `xml:"name,attr" json:"name"`
-	Value Text `xml:"value,attr" json:"value"`
+	Name  Text `json:"name"`
+	Value Text `json:"value"`
 }
 
 // Appendix is the end of a message that holds properties, as a line of JSON; "" for none. So they go wherever a result goes: into

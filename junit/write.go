@@ -9,8 +9,8 @@
 package junit
 
 import (
+	"bufio"
 	"encoding/xml"
-	"fmt"
 	"io"
 	"regexp"
 	"strings"
@@ -20,64 +20,46 @@ import (
 // messageFirstMax bounds the message attribute of a problem; the whole text is its body.
 const messageFirstMax = 400
 
-// Report is a whole report. What is not filled in by who makes one is by [Report.Write].
+// Report is a whole report.
 type Report struct {
-	XMLName xml.Name `xml:"testsuites"`
-	Name    Text     `xml:"name,attr,omitempty"`
-	totals
-	Suites []Suite `xml:"testsuite"`
+	Name   Text
+	Suites []Suite
 }
 
 // Suite is test cases that belong together, as those of a file.
 type Suite struct {
-	Name Text `xml:"name,attr"`
-	totals
-	Timestamp string `xml:"timestamp,attr,omitempty"` // see Timestamp
-	Cases     []Case `xml:"testcase"`
+	Name      Text
+	Timestamp string // see Timestamp
+	Cases     []Case
 }
 
 // totals are the counts of a suite or of all, and the time that its cases took.
 type totals struct {
-	Tests    int     `xml:"tests,attr"`
-	Failures int     `xml:"failures,attr"`
-	Errors   int     `xml:"errors,attr"`
-	Skipped  int     `xml:"skipped,attr"`
-	Time     Seconds `xml:"time,attr"`
+	tests, failures, errors, skipped int
+	time                             Seconds
 }
 
 // Case is one test case. It passed unless it has a failure, an error or a skip.
 type Case struct {
-	Name       Text        `xml:"name,attr"`
-	Class      Text        `xml:"classname,attr"`
-	File       Text        `xml:"file,attr,omitempty"`
-	Time       Seconds     `xml:"time,attr"`
-	Properties *Properties `xml:"properties,omitempty"`
-	Failure    *Problem    `xml:"failure,omitempty"` // it said no
-	Error      *Problem    `xml:"error,omitempty"`   // it could not say anything
-	Skipped    *Problem    `xml:"skipped,omitempty"`
-	Flaky      []*Try      `xml:"flakyFailure"` // of earlier runs of a case that passed, as Maven's surefire has them
-	Rerun      []*Try      `xml:"rerunFailure"` // of earlier runs of one that did not
-	Stdout     Text        `xml:"system-out,omitempty"`
-	Stderr     Text        `xml:"system-err,omitempty"`
-}
-
-// Properties are what else is known of a case.
-type Properties struct {
-	List []Property `xml:"property"`
+	Name       Text
+	Class      Text
+	File       Text
+	Time       Seconds
+	Properties []Property // what else is known of it
+	Failure    *Problem   // it said no
+	Error      *Problem   // it could not say anything
+	Skipped    *Problem
+	Flaky      []*Problem // of earlier runs of a case that passed, as Maven's surefire has them
+	Rerun      []*Problem // of earlier runs of one that did not
+	Stdout     Text
+	Stderr     Text
 }
 
 // Problem is why a case did not pass.
 type Problem struct {
-	Message Text `xml:"message,attr,omitempty"` // in one line
-	Type    Text `xml:"type,attr,omitempty"`
-	Text    Text `xml:",chardata"`
-}
-
-// Try is why an earlier run of a case did not pass. Its text is in an element of its own, in which Jenkins looks for it.
-type Try struct {
-	Message Text `xml:"message,attr,omitempty"`
-	Type    Text `xml:"type,attr,omitempty"`
-	Trace   Text `xml:"stackTrace,omitempty"`
+	Message Text // in one line
+	Type    Text
+	Text    Text
 }
 
 // Text is anything that somebody wrote. It is written as Plain has it.
@@ -86,11 +68,8 @@ type Text string
 // Seconds is a time. It is written with three digits, and never below 0.
 type Seconds float64
 
-// MarshalText is t as XML may hold it.
+// MarshalText has JSON hold the same text as XML.
 func (t Text) MarshalText() ([]byte, error) { return []byte(t.Plain()), nil }
-
-// MarshalText is s as JUnit has it.
-func (s Seconds) MarshalText() ([]byte, error) { return fmt.Appendf(nil, "%.3f", max(s, 0)), nil }
 
 // Timestamp is t as JUnit has it, "" where it is not known.
 func Timestamp(t time.Time) string {
@@ -102,30 +81,24 @@ func Timestamp(t time.Time) string {
 
 // Write counts and writes a report.
 func (r *Report) Write(w io.Writer) error {
-	r.totals = totals{}
-	for i := range r.Suites {
-		s := &r.Suites[i]
-		s.totals = totals{}
-		for j := range s.Cases {
-			s.add(totals{1, present(s.Cases[j].Failure), present(s.Cases[j].Error), present(s.Cases[j].Skipped), max(s.Cases[j].Time, 0)})
-		}
-		r.add(s.totals)
+	e := encoder{w: bufio.NewWriter(w)}
+	e.write(strings.TrimSpace(xml.Header))
+	e.report(r)
+	e.write("\n")
+	return e.w.Flush()
+}
+
+func (s *Suite) totals() (t totals) {
+	for i := range s.Cases {
+		c := &s.Cases[i]
+		t.add(totals{1, present(c.Failure), present(c.Error), present(c.Skipped), max(c.Time, 0)})
 	}
-	if _, err := io.WriteString(w, xml.Header); err != nil {
-		return err
-	}
-	enc := xml.NewEncoder(w)
-	enc.Indent("", "  ")
-	if err := enc.Encode(r); err != nil {
-		return err
-	}
-	_, err := io.WriteString(w, "\n")
-	return err
+	return t
 }
 
 func (t *totals) add(more totals) {
-	t.Tests, t.Failures, t.Errors = t.Tests+more.Tests, t.Failures+more.Failures, t.Errors+more.Errors
-	t.Skipped, t.Time = t.Skipped+more.Skipped, t.Time+more.Time
+	t.tests, t.failures, t.errors = t.tests+more.tests, t.failures+more.failures, t.errors+more.errors
+	t.skipped, t.time = t.skipped+more.skipped, t.time+more.time
 }
 
 func present(p *Problem) int {
@@ -142,12 +115,6 @@ func NewProblem(kind, message string) *Problem {
 		reason = string(runes[:messageFirstMax-1]) + "…"
 	}
 	return &Problem{Message: Text(reason), Type: Text(kind), Text: Text(Text(message).Plain())}
-}
-
-// NewTry is a message as [NewProblem] has it, of an earlier run.
-func NewTry(kind, message string) *Try {
-	p := NewProblem(kind, message)
-	return &Try{Message: p.Message, Type: p.Type, Trace: p.Text}
 }
 
 // ansi is what colours text on a terminal and moves its cursor.

@@ -56,8 +56,8 @@ func TestTheMessageIsOneShortLine(t *testing.T) {
 func TestEarlierTriesHaveTheirTraceInAnElement(t *testing.T) {
 	t.Parallel()
 	r := junit.Report{Suites: []junit.Suite{{Name: "a", Cases: []junit.Case{
-		{Name: "passed", Flaky: []*junit.Try{junit.NewTry("failed", "def test():\nE   assert 1 < 0")}},
-		{Name: "failed", Failure: junit.NewProblem("failed", "no"), Rerun: []*junit.Try{junit.NewTry("crashed", "")}},
+		{Name: "passed", Flaky: []*junit.Problem{junit.NewProblem("failed", "def test():\nE   assert 1 < 0")}},
+		{Name: "failed", Failure: junit.NewProblem("failed", "no"), Rerun: []*junit.Problem{junit.NewProblem("crashed", "")}},
 	}}}}
 	var b strings.Builder
 	must.Do(t, r.Write(&b))

@@ -70,7 +70,7 @@ func (r Report) junitCase(res *Result) junit.Case {
 		c.Skipped = junit.NewProblem(string(res.Verdict), last.Message)
 	}
 	for _, run := range res.Runs[:max(len(res.Runs)-1, 0)] {
-		if p := junit.NewTry(string(run.Verdict), run.Message); run.Verdict.Bad() && !bad {
+		if p := junit.NewProblem(string(run.Verdict), run.Message); run.Verdict.Bad() && !bad {
 			c.Flaky = append(c.Flaky, p)
 		} else if run.Verdict.Bad() {
 			c.Rerun = append(c.Rerun, p)
@@ -80,15 +80,15 @@ func (r Report) junitCase(res *Result) junit.Case {
 }
 
 // properties says where a case ran, and what it has recorded.
-func (r Report) properties(run Run) *junit.Properties {
+func (r Report) properties(run Run) []junit.Property {
 	worker := string(run.Worker)
 	if r.Host != nil {
 		worker = r.Host(run.Worker)
 	}
-	return &junit.Properties{List: append([]junit.Property{
+	return append([]junit.Property{
 		{Name: "worker", Value: junit.Text(worker)}, {Name: "worker_id", Value: junit.Text(run.Worker)}, {Name: "task", Value: junit.Text(run.Task)},
 		{Name: "attempt", Value: junit.Text(strconv.Itoa(run.Attempt))}, {Name: "try", Value: junit.Text(strconv.Itoa(run.Try))},
-	}, run.Properties...)}
+	}, run.Properties...)
 }
 
 // address is the class and the name of a case, as its framework would write them.
