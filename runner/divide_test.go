@@ -324,3 +324,29 @@ func TestChunkWaitsForMore(t *testing.T) {
 		})
 	}
 }
+
+// To share out 50,000 tests takes seconds, however soon they were collected.
+func TestChunkWaitsLongerForMoreOfALargeSuite(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	b := newBed(t)
+	const many = "import unittest\nclass T(unittest.TestCase): pass\nfor i in range(50000): setattr(T, 'test_%05d' % i, lambda self: None)\n"
+	want := ids("test_a.py::T::test_00000 test_a.py::T::test_00001")
+	a := b.attempt(t, map[string]string{"test_a.py": many}, suite.Config{Framework: suite.Unittest, Share: (*suite.Share)(&mesh.Nothing)})
+	a.Divides = func(work worker.Divisible) {
+		if work == nil {
+			return
+		}
+		go func() {
+			for len(work.Extend(t.Context(), want[:1], false)) == 0 && t.Context().Err() == nil { // it still collects
+				time.Sleep(10 * time.Millisecond)
+			}
+			time.Sleep(4 * time.Second) // twice what it waits for more of a small suite
+			work.Extend(t.Context(), want[1:], false)
+			work.Release(t.Context(), []string{labmesh.NothingMore})
+		}()
+	}
+	if c := b.run(t, a); !slices.Equal(c.order, want) {
+		t.Errorf("it ran %v, want %v", c.order, want)
+	}
+}

@@ -34,6 +34,7 @@ start = os.path.normpath(os.path.join(here, os.environ.pop("MESH_TEST_DIR", ".")
 
 PATIENCE_PART = 0.5  # of the time that it took to collect a suite: for more tests of it to come, before another must collect it again
 PATIENCE_LEAST, PATIENCE_MOST = 2, 20  # seconds: who runs the suite says when there will be no more
+PATIENCE_EACH = 0.0003  # seconds more for each test: before any comes, all are listed, looked up and taken back from another
 
 
 def clock():
@@ -103,7 +104,7 @@ class Claims:
     def know(self, tests):
         """Takes all tests of the suite, of which any may be added."""
         self._known = {as_read(self._name(test)): test for test in tests}
-        self._later = min(max((clock() - self._began) * PATIENCE_PART, PATIENCE_LEAST), PATIENCE_MOST)
+        self._later = min(max((clock() - self._began) * PATIENCE_PART, PATIENCE_LEAST), PATIENCE_MOST) + len(tests) * PATIENCE_EACH
         if self._shared:
             self.patience, self._later = self._later, 0
 
@@ -337,7 +338,7 @@ def say_skipped(events, share, name, reason):
 def list_all(plan, events, names):
     """Says what is in the whole suite, to those who have workers begin with shares of it."""
     with open(plan["listed"], "w", encoding="ascii") as f:
-        json.dump(names, f)
+        f.write(_own.dumps(names))  # json.dump takes ten times as long
     events.write("listed")
 
 
