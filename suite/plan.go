@@ -56,7 +56,7 @@ const (
 
 	// Estimates are made again after guessEvery. Of many cases they are made less often: each puts it off by guessEach.
 	guessEvery = 100 * time.Millisecond
-	guessEach  = 20 * time.Microsecond
+	guessEach  = 100 * time.Microsecond
 )
 
 // slot is a place on a worker, and when it is free.
