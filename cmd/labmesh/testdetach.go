@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path"
 	"path/filepath"
@@ -205,8 +206,12 @@ func suiteReportOf(ctx context.Context, c *client.Client, t api.TaskDetail) (*su
 		return nil, exitError{code, fmt.Sprintf("the suite %s ended without a report: %v", t.ID, err)}
 	}
 	defer body.Close()
-	rep := new(suiterun.Report)
-	if err := json.NewDecoder(body).Decode(rep); err != nil {
+	data, err := io.ReadAll(body)
+	if err != nil {
+		return nil, fmt.Errorf("fetch the report of %s: %w", t.ID, err)
+	}
+	rep, err := suiterun.DecodeReport(data)
+	if err != nil {
 		return nil, fmt.Errorf("read the report of %s: %w", t.ID, err)
 	}
 	return rep, nil

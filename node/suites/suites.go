@@ -163,8 +163,8 @@ func keep(dir string, rep *run.Report) error {
 	}
 	var xml bytes.Buffer
 	writes := make(chan error)
-	go func() { writes <- rep.JUnit().WriteJUnit(&xml) }() // of many tests each takes a second
-	data, err := json.Marshal(rep)
+	go func() { writes <- rep.JUnit().WriteJUnit(&xml) }()
+	data, err := rep.Encode()
 	written := <-writes
 	if err != nil {
 		return fmt.Errorf("encode the report: %w", err)
