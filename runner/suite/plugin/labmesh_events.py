@@ -234,15 +234,24 @@ def short_id(name: str) -> str:
     return cut(file) + colons + ("%s[%s]" % (cut(function), cut(params[:-1])) if params.endswith("]") else cut(rest))
 
 
+def run_after(name: str, ended: int) -> "dict[str, str]":
+    """How events name a run of a test that has ended so often before. Each is a case of its own, and says which it is of."""
+    file, colons, rest = name.partition("::")
+    function, bracket, params = rest.partition("[")
+    again = " (run %d)" % (ended + 1) if ended else ""
+    return {"id": file + colons + function + again + bracket + params, "of": name}
+
+
 def until_read(stream, most=0.1, _now=time.monotonic, _pause=time.sleep):
     """Waits a moment until the node has read what was printed: the event that follows says where in the log
     a failure is by how much is there."""
-    end = _now() + most
+    end, pause = _now() + most, 0.00005
     try:
         import termios
 
         while any(ioctl(stream.fileno(), termios.FIONREAD, bytes(4))) and _now() < end:
-            _pause(0.0005)
+            _pause(pause)
+            pause *= 1.5
     except Exception:  # it is no pipe
         pass
 

@@ -181,7 +181,7 @@ class Plugin:
     def reports_of(self, nodeid: str) -> "list[TestReport]":
         if nodeid in self.beside:
             return self.beside[nodeid]
-        if self.within:
+        if self.at_hand(nodeid):
             return self.reports
         if self.beside and nodeid not in self.ids:  # the report was given another name
             return list(self.beside.values())[-1]
@@ -194,10 +194,7 @@ class Plugin:
         if name and not self.times[name]:
             return {"id": name}
         name = name or self.helpers.short_id(self.name_of(nodeid))
-        file, colons, rest = name.partition("::")
-        function, bracket, params = rest.partition("[")
-        again = " (run %d)" % (self.times[name] + 1) if self.times[name] else ""
-        return {"id": file + colons + function + again + bracket + params, "of": name}
+        return self.helpers.run_after(name, self.times[name])
 
     def pytest_runtest_protocol(self, item: "Item") -> "bool | None":
         """Passes over a test that others run by now: a plugin's loop may have its own list of them."""
@@ -656,6 +653,9 @@ def main():
         failed_by = plugin.status.set_by
         if code == NO_TESTS and not plan.get("collect") and plugin.order.over is None:
             code = 0  # all that it was to run skipped itself, or others run it
+        for nodeid, reports in plugin.unannounced.items():  # as where a check after a test has failed it
+            if any(report.failed for report in reports):
+                plugin.end(plugin.run_of(nodeid), reports)
         for nodeid in plugin.silent:
             events.write("end", id=plugin.ids.get(nodeid, nodeid), verdict="skipped", seconds=0, text="a plugin, or a conftest.py, had it not run")
         if access(plan["coverage"], os.F_OK):

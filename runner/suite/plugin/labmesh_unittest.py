@@ -13,7 +13,6 @@ import labmesh_modules  # noqa: F401  # it notes the path before that changes
 from labmesh_compiled import keep_compiled
 from labmesh_exit import leave
 from labmesh_installed import install
-from labmesh_times import Stopwatch
 
 sys.path.remove(HERE)
 if __name__ == "__main__":  # a child that is spawned has the path of its parent
@@ -30,6 +29,7 @@ from collections.abc import Iterator
 
 sys.path.append(HERE)  # not earlier: unittest is to find the suite's own modules first, as at home
 from labmesh_discovery import Entry, collect
+from labmesh_result import Result, result_class
 
 sys.path.pop()
 
@@ -47,199 +47,6 @@ def options(args):
     return parser.parse_args(args)
 
 
-# How verdicts rank: what comes later in a test makes one worse, never better.
-RANKS = ("passed", "skipped", "xfailed", "error", "failed")
-
-
-class Result(unittest.TextTestResult):
-    def __init__(self, events, plan, every, opts):
-        super().__init__(unittest.TextTestRunner().stream, True, 0)  # it prints nothing, and has what a run of a test's own may use
-        self.events, self.plan, self.entries = events, plan, {id(entry.test()): entry for entry in every}
-        self.stack, self.out = helpers.open_stack(plan), sys.stderr  # which tests may replace
-        helpers.dump_on_crash(self.stack)
-        self.buffer, self.tb_locals = opts.buffer, opts.locals
-        self.fail_fast = opts.failfast or plan.get("fail_fast")
-        self.quarantine = set(plan.get("quarantine", ()))
-        self.open = None  # the newest test, whose class may still have something to tear down
-        self.before = 0  # what had gone wrong when it began
-        self.run_before = 0  # and how many had run
-        self.watch = Stopwatch(helpers.clock)
-        self.tests = []  # the entries of those to run
-        self.ended = {}  # name: [verdict, texts, seconds], from when it begins
-        self.ran = False  # whether the open test did: one may have a run of its own that does nothing
-        self.host = None  # the open test, until it has stopped: tests that nobody collected are its parts, as copies for its scenarios are
-        self.unready = None  # what the class or module of the tests at hand has said in place of being set up
-
-    # A test is over when the next begins: what its class tears down belongs to its last test.
-
-    def settle(self):
-        if self.open is None:
-            return
-        name, self.open = self.open, None
-        helpers.unwatch()
-        verdict, texts, seconds = self.ended[name]
-        if verdict in ("failed", "error") and self.ran and self.wrong() == self.before:
-            verdict, texts = "passed", []  # its own run has taken the failure back, as after another try
-        if verdict == "passed" and self.wrong() > self.before:  # its own run may have copied that from another result
-            for bad, listed in ("error", self.errors), ("failed", self.failures):
-                for test, why in listed:
-                    if getattr(self.entry_of(test), "name", None) == name:
-                        verdict, texts = bad, [*texts, str(why)]
-        if verdict == "passed" and not self.ran and self.testsRun == self.run_before:
-            verdict, texts = "skipped", ["its own run did not run it"]
-        text = helpers.clip("\n".join(texts))
-        self.events.write("end", id=name, verdict=verdict, seconds=round(seconds, 6), text=text)
-
-    def wrong(self) -> int:
-        """How much there is that makes unittest fail."""
-        return len(self.failures) + len(self.errors) + len(self.unexpectedSuccesses)
-
-    def expect(self, name):
-        """What happens from here on is for that test."""
-        self.host = None
-        self.events.write("start", id=name)
-        helpers.watch(self.stack, self.plan.get("timeout"))
-
-    def entry_of(self, test: object) -> "Entry | None":
-        """That of a test which was collected."""
-        entry = self.entries.get(id(test))
-        return entry if entry and entry.test() is test else None  # else another object has its address by now
-
-    def begin(self, entry, said=0):
-        """A test begins with what is set up for its class and its module. Said counts what has gone wrong with it already."""
-        name = entry.name
-        if name in self.ended:
-            return
-        self.settle()
-        self.ended[name] = ["passed", [], 0.0]
-        self.open, self.ran = name, False
-        self.before, self.run_before = self.wrong() - said, self.testsRun
-        self.expect(name)
-        self.host = self.entry_of(entry.test())
-        self.watch.skip()
-        self.watch.own = 0
-        if self.unready and self.unready[0](entry):
-            self.ended[name][:2] = self.unready[1], [self.unready[2]]
-        else:
-            self.unready = None
-
-    def whose(self, test: unittest.TestCase) -> "Entry | None":
-        """The test that has the verdict for one, if any was collected."""
-        return self.entry_of(test) or (self.host if isinstance(test, unittest.TestCase) else None)
-
-    def startTest(self, test):
-        self.begin(self.whose(test) or Entry(test, test.id()))
-        self.ran = True
-        super().startTest(test)
-
-    def addSuccess(self, test):
-        self.ran = True
-        super().addSuccess(test)
-
-    def stopTest(self, test):
-        if self.entry_of(test) is self.host:
-            self.host = None
-        if self.open:
-            entry = self.ended[self.open]
-            self.watch.lap()
-            entry[2] = self.watch.own
-            if self.fail_fast and entry[0] in ("failed", "error") and self.open not in self.quarantine:
-                self.shouldStop = True
-        super().stopTest(test)
-
-    def say(self, test, verdict, text, shown=True):
-        own = test if isinstance(test, Entry) else self.whose(test)
-        name = own and own.name
-        if name is None:
-            self.outside(test, text)
-        else:
-            self.begin(own, verdict in ("failed", "error"))  # unless it has: some are skipped without a start
-            entry = self.ended[name]
-            entry[0] = max(entry[0], verdict, key=RANKS.index)
-            entry[1].append(text)
-        if shown:
-            self.out.write("=" * 70 + "\n%s: %s\n" % (verdict, name or test) + "-" * 70 + "\n" + text + "\n")
-            self.out.flush()
-            helpers.until_read(self.out)
-
-    def outside(self, holder, text):
-        """What a class or a module set up or tore down went wrong."""
-        what = holder.id()  # setUpClass (module.Class)
-        if what.startswith("tearDown") and self.open:
-            entry = self.ended[self.open]
-            if entry[0] in ("failed", "error"):  # suite/teardown.go reads these: what comes first is what the verdict is for
-                entry[1].append("in teardown: %s\n%s" % (what, text))
-            else:
-                own = "" if entry[0] == "passed" else "\nthis test: " + entry[0]
-                entry[0] = "error"
-                entry[1].insert(0, "in teardown: %s%s\n%s" % (what, own, text))
-        elif (what.startswith("tearDown") or not self.not_set_up(what, "error", what + "\n" + text)) and self.ended:
-            file = list(self.ended)[-1].partition("::")[0]  # its tests have their verdicts, as those of a class that skipped itself
-            self.events.write("end", id=file, of=file, verdict="error", seconds=0, text=helpers.clip("in teardown: %s\n%s" % (what, text)))
-
-    def not_set_up(self, what: str, verdict: str, text: str) -> bool:
-        """Gives a verdict to the tests that come next, as far as they are of the class or module that what is about, as in
-        setUpClass (module.Class), and returns whether there are any. A function may make many classes of one name."""
-        scope = what.partition(" (")[2][:-1]
-        come = [entry for entry in self.tests if entry.name not in self.ended or (entry.name == self.open and not self.ran)]
-        first = next((entry.kind for entry in come if scope in (entry.kind.__module__, unittest.util.strclass(entry.kind))), None)
-        if first is None:
-            return False
-
-        def within(entry: Entry) -> bool:
-            return entry.kind is first or entry.kind.__module__ == scope
-
-        self.unready = within, verdict, text  # also for those that are taken on later
-        for entry in itertools.takewhile(within, itertools.dropwhile(lambda one: not within(one), come)):
-            self.begin(entry)
-            self.ended[entry.name][:2] = verdict, [text]
-        self.settle()
-        return True
-
-    def addError(self, test, err):
-        super().addError(test, err)
-        self.say(test, "error", self._exc_info_to_string(err, test))
-
-    def addFailure(self, test, err):
-        super().addFailure(test, err)
-        self.say(test, "failed", self._exc_info_to_string(err, test))
-
-    def addSkip(self, test, reason):
-        super().addSkip(test, reason)
-        if isinstance(test, unittest.case._SubTest):  # the test goes on
-            entry = self.ended[self.open]
-            entry[0] = max(entry[0], "skipped", key=RANKS.index)
-            entry[1].append("%s: %s" % (test._subDescription(), reason))
-            return
-        if self.whose(test) is None:  # a class or a module
-            if not test.id().startswith("tearDown"):  # else its tests have run
-                self.not_set_up(test.id(), "skipped", str(reason))
-            return
-        self.say(test, "skipped", str(reason), False)
-
-    def addExpectedFailure(self, test, err):
-        super().addExpectedFailure(test, err)
-        self.say(test, "xfailed", self._exc_info_to_string(err, test), False)
-
-    def addUnexpectedSuccess(self, test):
-        super().addUnexpectedSuccess(test)
-        self.say(test, "failed", "unexpected success: it is marked as an expected failure, and passed")
-
-    def addSubTest(self, test, subtest, err):
-        super().addSubTest(test, subtest, err)
-        if err is not None:
-            failed = issubclass(err[0], test.failureException)
-            self.say(test, "failed" if failed else "error", "%s\n%s" % (subtest._subDescription(), self._exc_info_to_string(err, test)))
-
-
-def result_class() -> "type[Result]":
-    """Result, on top of the class that a module has given to the runner of unittest: that may fail what leaks, or is skipped."""
-    own = unittest.TextTestRunner.resultclass
-    if isinstance(own, type) and issubclass(own, unittest.TestResult) and own not in Result.__mro__:
-        return type("Result", (Result, own), {})
-    return Result
-
-
 TOGETHER_MAX = 1000  # tests that a suite runs in a way of its own at once: nobody else takes them over
 
 
@@ -251,14 +58,20 @@ class Whole(unittest.BaseTestSuite):
         self.named = tests
 
     def run(self, result):
-        verdict, text = "skipped", "its suite did not run it"
+        usual, before = ("skipped", "its suite did not run it"), result.testsRun
         try:
             super().run(result)
+            if result.testsRun - before >= len(self.named) and not any(entry.name in result.ended for entry in self.named):
+                usual = "passed", ""  # they had a result of their own, which it has added to this one
         except Exception:
-            verdict, text = "error", "in the run of its suite: " + traceback.format_exc()
-        for entry in self.named:
-            if entry.name not in result.ended and not result.shouldStop:
-                result.say(entry, verdict, text, verdict == "error")
+            usual = "error", "in the run of its suite: " + traceback.format_exc()
+        unheard = [entry for entry in self.named if entry.name not in result.ended]
+        listed = result.listed() if unheard else {}
+        for entry in unheard:
+            if not result.shouldStop:
+                verdict, text = listed.get(entry.name, usual)
+                result.say(entry, verdict, text, verdict in ("failed", "error"))
+                result.ran = result.ran or verdict == "passed"
         return result
 
 
@@ -285,6 +98,7 @@ class Suite(unittest.TestSuite):
                 return
             group = self.all[at:at + self.together(self.all, at)]
             at += len(group)
+            self.result.group, self.result.by_id = group, None
             if self.suite_of(group[0]) is None:
                 yield group[0].take()
                 continue
@@ -418,6 +232,8 @@ def main():
                 result.startTestRun()  # which modules may have replaced, to set up what all share
                 Suite(tests, claims, result, every)(result)
                 result.settle()
+                for name in list(result.going):  # nobody has waited for their threads
+                    result.end(name)
                 result.stopTestRun()
                 result.stream.flush()  # unittest fails where a test has closed that
         except KeyboardInterrupt:

@@ -1,0 +1,83 @@
+package runner_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/runner/suite"
+)
+
+// suiteThatRuns is a module of unittest with two tests, whose suite has these lines for its run. Test_a fails once broken has an element.
+func suiteThatRuns(lines string) map[string]string {
+	return map[string]string{"test_a.py": `import copy, sys, threading, unittest
+broken, before = [], {}
+class T(unittest.TestCase):
+    def setUp(self): before.get(self._testMethodName, int)()
+    def test_a(self): self.assertFalse(broken, "it is broken")
+    def test_b(self): pass
+class Own(unittest.TestSuite):
+    def run(self, result):
+        a, b = self
+        ` + strings.ReplaceAll(lines, "\n", "\n        ") + `
+        return result
+def load_tests(loader, tests, pattern): return Own(loader.loadTestsFromTestCase(T))
+`}
+}
+
+// What unittest says has failed is named, and not only a suite that ends with 1 beside tests that passed or were skipped.
+func TestASuiteOfUnittestMayRunTestsInItsOwnWay(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "python3")
+	const twice = "T::test_a passed\nT::test_b passed\nT::test_a (run 2) failed\nT::test_b (run 2) passed\n"
+	const once = "T::test_a failed\nT::test_b passed\n"
+	for name, c := range map[string]struct{ run, want string }{
+		"twice":         {"a(result); b(result); broken.append(1); a(result); b(result)", twice},
+		"copies, twice": {"for _ in 1, 2: copy.copy(a)(result); copy.copy(b)(result); broken.append(1)", twice},
+		"made anew":     {`broken.append(1); T("test_a")(result); T("test_b")(result)`, once},
+		"one more":      {"a(result); b(result)\ndef check(): assert 0, 'it is broken'\nunittest.FunctionTestCase(check)(result)", "T::test_a passed\nT::test_b passed\ncheck failed\n"},
+		"blamed later": {"a(result); b(result)\ntry: assert 0, 'it is broken'\nexcept AssertionError: result.addFailure(a, sys.exc_info())",
+			"T::test_a passed\nT::test_a (run 2) failed\nT::test_b passed\n"},
+		"a result of its own": {"broken.append(1); own = unittest.TestResult(); a(own); b(own)\nresult.failures += own.failures; result.testsRun += own.testsRun", once},
+		"side by side": {`began, go = threading.Event(), threading.Event()
+before["test_a"] = lambda: (began.set(), go.wait())
+thread = threading.Thread(target=a, args=(result,))
+broken.append(1); thread.start(); began.wait(); b(result); go.set(); thread.join()`, once},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			got := runChunk(t, suiteThatRuns(c.run), suite.Config{Framework: suite.Unittest, Cases: ids("test_a.py::T::test_a test_a.py::T::test_b")})
+			if have := strings.ReplaceAll(got.verdicts(), "test_a.py::", ""); have != c.want {
+				t.Errorf("got\n%swant\n%s", have, c.want)
+			}
+			for id, tc := range got.cases {
+				if tc.Verdict.Bad() {
+					got.want(t, id, labmesh.TestFailed, "it is broken")
+				}
+			}
+		})
+	}
+}
+
+func TestAFailureThatAPluginReportsLaterIsOfItsOwnTest(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const blame = `
+from _pytest.reports import TestReport
+def blame(item): item.config.hook.pytest_runtest_logreport(report=TestReport(item.nodeid, item.location, {}, "failed", "it has leaked", "call"))
+`
+	for name, hook := range map[string]string{
+		"amid the next test": "def pytest_runtest_teardown(item):\n    if item.name == 'test_b': blame(item.session.items[0])\n",
+		"after all tests":    "import pytest\n@pytest.hookimpl(hookwrapper=True)\ndef pytest_runtestloop(session):\n    yield\n    blame(session.items[0])\n",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			tree := map[string]string{"conftest.py": blame + hook, "test_a.py": "def test_a(): pass\ndef test_b(): pass\n"}
+			got := runChunk(t, tree, suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_a test_a.py::test_b")})
+			got.want(t, "test_a.py::test_a (run 2)", labmesh.TestFailed, "it has leaked")
+			if got.want(t, "test_a.py::test_b", labmesh.TestPassed, ""); len(got.cases) != 3 {
+				t.Errorf("there are other cases:\n%s", got.verdicts())
+			}
+		})
+	}
+}
