@@ -358,10 +358,12 @@ func goNamed(name, prefix string) bool {
 
 // takesMain reports whether a function is what runs the tests, and no test: func TestMain(m *testing.M).
 func takesMain(fn *ast.FuncDecl) bool {
-	if fn.Name.Name != "TestMain" || len(fn.Type.Params.List) != 1 {
-		return false
-	}
-	of, ok := fn.Type.Params.List[0].Type.(*ast.StarExpr)
+	return fn.Name.Name == "TestMain" && len(fn.Type.Params.List) == 1 && isTestingM(fn.Type.Params.List[0].Type)
+}
+
+// isTestingM reports whether a type is *testing.M, however that package is imported.
+func isTestingM(t ast.Expr) bool {
+	of, ok := t.(*ast.StarExpr)
 	if !ok {
 		return false
 	}

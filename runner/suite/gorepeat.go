@@ -133,7 +133,7 @@ func runsAgain(dir string) (again, main bool) {
 				of[string(name[1])] = string(pkg[1])
 			}
 		}
-		if !bytes.Contains(text, []byte("func TestMain(")) {
+		if !bytes.Contains(text, []byte("func TestMain(")) && !bytes.Contains(text, []byte("*testing.M")) {
 			continue
 		}
 		f, err := parser.ParseFile(token.NewFileSet(), file, text, parser.SkipObjectResolution)
@@ -141,33 +141,48 @@ func runsAgain(dir string) (again, main bool) {
 			continue
 		}
 		for _, d := range f.Decls {
-			if fn, ok := d.(*ast.FuncDecl); ok && fn.Recv == nil && takesMain(fn) && fn.Body != nil {
-				main = true
-				again = again || len(fn.Type.Params.List[0].Names) == 1 && runs(fn.Body, fn.Type.Params.List[0].Names[0].Name) > 1
+			if fn, ok := d.(*ast.FuncDecl); ok && fn.Body != nil {
+				main = main || fn.Recv == nil && takesMain(fn)
+				again = again || slices.ContainsFunc(fn.Type.Params.List, func(p *ast.Field) bool {
+					return isTestingM(p.Type) && len(p.Names) == 1 && runs(fn.Body, p.Names[0].Name) > 1
+				})
 			}
 		}
 	}
 	return again, main
 }
 
-// runs counts the calls of m.Run in n, one in a loop as two.
+// runs counts how often n calls m.Run, or hands m to another function. Once in a loop counts as two, and so does once in a function
+// literal that is not called on the spot.
 func runs(n ast.Node, m string) (calls int) {
+	isM := func(e ast.Expr) bool {
+		if f, ok := e.(*ast.SelectorExpr); ok && f.Sel.Name == "Run" {
+			e = f.X
+		}
+		of, ok := e.(*ast.Ident)
+		return ok && of.Name == m
+	}
+	onTheSpot := map[ast.Node]bool{}
 	ast.Inspect(n, func(at ast.Node) bool {
+		var repeated *ast.BlockStmt
 		switch at := at.(type) {
 		case *ast.ForStmt:
-			calls += 2 * runs(at.Body, m)
-			return false
+			repeated = at.Body
 		case *ast.RangeStmt:
-			calls += 2 * runs(at.Body, m)
-			return false
+			repeated = at.Body
+		case *ast.FuncLit:
+			if !onTheSpot[at] {
+				repeated = at.Body
+			}
 		case *ast.CallExpr:
-			if f, ok := at.Fun.(*ast.SelectorExpr); ok && f.Sel.Name == "Run" {
-				if of, ok := f.X.(*ast.Ident); ok && of.Name == m {
-					calls++
-				}
+			if onTheSpot[at.Fun] = true; isM(at.Fun) || slices.ContainsFunc(at.Args, isM) {
+				calls++
 			}
 		}
-		return true
+		if repeated != nil {
+			calls += 2 * runs(repeated, m)
+		}
+		return repeated == nil
 	})
 	return calls
 }
