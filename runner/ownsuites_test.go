@@ -38,7 +38,8 @@ func TestASuiteOfUnittestMayRunTestsInItsOwnWay(t *testing.T) {
 		"one more":      {"a(result); b(result)\ndef check(): assert 0, 'it is broken'\nunittest.FunctionTestCase(check)(result)", "T::test_a passed\nT::test_b passed\ncheck failed\n"},
 		"blamed later": {"a(result); b(result)\ntry: assert 0, 'it is broken'\nexcept AssertionError: result.addFailure(a, sys.exc_info())",
 			"T::test_a passed\nT::test_a (run 2) failed\nT::test_b passed\n"},
-		"a result of its own": {"broken.append(1); own = unittest.TestResult(); a(own); b(own)\nresult.failures += own.failures; result.testsRun += own.testsRun", once},
+		"a result of its own":               {"broken.append(1); own = unittest.TestResult(); a(own); b(own)\nresult.failures += own.failures; result.testsRun += own.testsRun", once},
+		"copies with a result of their own": {"broken.append(1); own = unittest.TestResult(); copy.copy(a)(own); copy.copy(b)(own)\nresult.failures += own.failures; result.testsRun += own.testsRun", once},
 		"side by side": {`began, go = threading.Event(), threading.Event()
 before["test_a"] = lambda: (began.set(), go.wait())
 thread = threading.Thread(target=a, args=(result,))
@@ -79,5 +80,39 @@ def blame(item): item.config.hook.pytest_runtest_logreport(report=TestReport(ite
 				t.Errorf("there are other cases:\n%s", got.verdicts())
 			}
 		})
+	}
+}
+
+// Pytest ends with 1 for it. The list of the suite, which has the other errors of its collection, is made before.
+func TestAnErrorOfACollectionAmidTheTestsFailsTheChunk(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	tree := map[string]string{"test_a.py": "def test_a(): pass\ndef test_b(): pass\n", "made.py": "raise ValueError('it is broken')\n", "conftest.py": `
+def pytest_runtest_teardown(item):
+    if item.name == "test_b":
+        items = list(item.session.items)
+        item.session.perform_collect(["made.py"])
+        item.session.items[:] = items
+`}
+	got := runChunk(t, tree, suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_a test_a.py::test_b")})
+	if got.want(t, "made.py::", labmesh.TestError, "it is broken"); got.outcome.OK {
+		t.Errorf("it has passed:\n%s", got.verdicts())
+	}
+}
+
+func TestOnlyWhatPytestCountsAsPassedHasPassed(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	for outcome, says := range map[string]string{"blocked": "the outcome blocked", "rerun": "did not say that it has passed"} {
+		tree := map[string]string{"test_a.py": "def test_a(): assert 0\n", "conftest.py": `
+import pytest
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport():
+    report = (yield).get_result()
+    if report.failed: report.outcome = "` + outcome + `"
+def pytest_report_teststatus(report):
+    if not report.passed: return report.outcome, "?", "?"
+`}
+		runChunk(t, tree, suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_a")}).want(t, "test_a.py::test_a", labmesh.TestSkipped, says)
 	}
 }

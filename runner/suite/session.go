@@ -169,10 +169,12 @@ func (s *session) line(line []byte) {
 		if inUse(e.Text) {
 			s.c.portTaken()
 		}
-		if _, ok := s.found.broken[e.ID]; !ok {
-			s.found.order = append(s.found.order, e.ID)
+		why := cmp.Or(e.Text, "it could not be collected") // lists know an error by its text
+		if s.ahead == nil {
+			s.found.broke(e.ID, why)
+		} else { // as by a plugin that collects more while tests run: no list has that
+			s.c.record(verdict{file: cmp.Or(clipName(e.ID), string(s.c.conf.Framework)), verdict: labmesh.TestError, message: why})
 		}
-		s.found.broken[e.ID] = cmp.Or(e.Text, "it could not be collected") // lists know an error by its text
 	case kindSkipped:
 		s.found.skipped[e.ID] = e.Text
 	case kindMissing:
@@ -222,6 +224,13 @@ func (s *session) line(line []byte) {
 		s.done, s.code, s.failedBy, s.found.importing = true, e.Code, e.Text, ""
 		s.c.setUp(e.Setups)
 	}
+}
+
+func (f *found) broke(file, why string) {
+	if _, ok := f.broken[file]; !ok {
+		f.order = append(f.order, file)
+	}
+	f.broken[file] = why
 }
 
 func (s *session) end(e event) {

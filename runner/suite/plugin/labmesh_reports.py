@@ -86,6 +86,9 @@ def judge(reports):
                 failures += 1
             else:
                 texts.append(text)
+    calls = [r for r in reports if r.when not in ("setup", "teardown")]
+    if verdict == "passed" and not any(r.passed for r in calls):  # nor does pytest count it as that
+        return "skipped", "a plugin, or a conftest.py, " + ("gave it the outcome %s" % calls[-1].outcome if calls else "did not say that it has passed")
     if verdict in ("failed", "error"):
         most, seen = 1200, set()
         for r in reports:

@@ -1,4 +1,5 @@
 """Takes what unittest says of its tests, and says as events what became of each."""
+import contextlib
 import itertools
 import sys
 import unittest
@@ -11,6 +12,7 @@ from labmesh_times import Stopwatch
 
 # How verdicts rank: what comes later in a test makes one worse, never better.
 RANKS = ("passed", "skipped", "xfailed", "error", "failed")
+UNEXPECTED = "unexpected success: it is marked as an expected failure, and passed"
 
 
 class Result(unittest.TextTestResult):
@@ -29,7 +31,7 @@ class Result(unittest.TextTestResult):
         self.tests = []  # the entries of those to run
         self.ended = {}  # name: [verdict, texts, seconds], from when it begins
         self.made = set()  # the names of those that nobody has collected
-        self.group, self.by_id = [], None  # the entries that have their turn, and the same by what unittest calls them, once that is asked
+        self.file, self.by_id = "unittest", {}  # of the tests that have their turn, and their names by what unittest calls them
         self.times = Counter()  # how often each has had a verdict
         self.going = {}  # the threads of those that have started and not stopped, by name: a suite may run several at once
         self.ran = False  # whether the open test did: one may have a run of its own that does nothing
@@ -70,13 +72,15 @@ class Result(unittest.TextTestResult):
         return name in self.ended and name != self.open and name not in self.going
 
     def listed(self) -> "dict[str, tuple[str, str]]":
-        """The verdicts and texts that the lists of unittest have, by the names of the tests."""
-        found = {}
-        for verdict, tests in ("skipped", self.skipped), ("xfailed", self.expectedFailures), ("error", self.errors), ("failed", self.failures):
+        """The verdicts and texts that the lists of unittest have, by the names of the tests; "" has those of classes and modules."""
+        found: dict[str, tuple[str, str]] = {}
+        unexpected = [(test, UNEXPECTED) for test in self.unexpectedSuccesses]
+        for verdict, tests in ("skipped", self.skipped), ("xfailed", self.expectedFailures), ("error", self.errors), ("failed", self.failures + unexpected):
             for test, why in tests:
-                entry = self.entry_of(test.test_case if isinstance(test, unittest.case._SubTest) else test)
-                if entry:
-                    found[entry.name] = verdict, "\n".join([*found.get(entry.name, ())[1:], str(why)])
+                test = test.test_case if isinstance(test, unittest.case._SubTest) else test
+                entry = self.entry_of(test)
+                name = entry.name if entry else self.by_id.get(test.id() if isinstance(test, unittest.TestCase) else "", [""])[0]
+                found[name] = verdict, "\n".join([*found.get(name, ())[1:], str(why)])
         return found
 
     def wrong(self) -> int:
@@ -116,18 +120,20 @@ class Result(unittest.TextTestResult):
         """The test that has the verdict for one, if any was collected."""
         return self.entry_of(test) or (self.host if isinstance(test, unittest.TestCase) else None)
 
+    def turn_of(self, entries: "list[Entry]") -> None:
+        """These tests come next. Their suite may run copies in their place, or pass on what another process says of them."""
+        self.file, self.by_id = entries[0].name.partition("::")[0], {}
+        for entry in entries:
+            with contextlib.suppress(Exception):  # an id of its own may need what is set up later
+                self.by_id.setdefault(entry.test().id(), []).append(entry.name)
+
     def take_in(self, test: unittest.TestCase) -> Entry:
-        """Names a test that nobody has collected. A suite may run a copy in the place of its own, or pass on what another process says."""
-        if self.by_id is None:
-            self.by_id = {}
-            for entry in self.group:
-                if entry.test() is not None:
-                    self.by_id.setdefault(entry.test().id(), []).append(entry.name)
+        """Names a test that nobody has collected."""
         alike = self.by_id.get(test.id())
         if alike:
             name = min(alike, key=lambda one: (one in self.ended, self.times[one], one == self.open))
         else:
-            name = helpers.short_id("%s::%s" % (self.group[0].name.partition("::")[0] if self.group else "unittest", test.id()))
+            name = helpers.short_id("%s::%s" % (self.file, test.id()))
             self.made.add(name)
         entry = self.entries[id(test)] = Entry(test, name)
         entry.take()
@@ -240,7 +246,7 @@ class Result(unittest.TextTestResult):
 
     def addUnexpectedSuccess(self, test):
         super().addUnexpectedSuccess(test)
-        self.say(test, "failed", "unexpected success: it is marked as an expected failure, and passed")
+        self.say(test, "failed", UNEXPECTED)
 
     def addSubTest(self, test, subtest, err):
         super().addSubTest(test, subtest, err)

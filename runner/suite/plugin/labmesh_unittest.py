@@ -58,15 +58,18 @@ class Whole(unittest.BaseTestSuite):
         self.named = tests
 
     def run(self, result):
-        usual, before = ("skipped", "its suite did not run it"), result.testsRun
+        usual, ran, wrong = ("skipped", "its suite did not run it"), result.testsRun, result.wrong()
         try:
             super().run(result)
-            if result.testsRun - before >= len(self.named) and not any(entry.name in result.ended for entry in self.named):
-                usual = "passed", ""  # they had a result of their own, which it has added to this one
         except Exception:
             usual = "error", "in the run of its suite: " + traceback.format_exc()
         unheard = [entry for entry in self.named if entry.name not in result.ended]
         listed = result.listed() if unheard else {}
+        if usual[0] == "skipped" and len(unheard) == len(self.named):  # they may have had a result of their own, which it has added to this one
+            if "" in listed and result.wrong() > wrong:
+                usual = listed[""]
+            elif result.testsRun - ran >= len(unheard):
+                usual = "passed", ""
         for entry in unheard:
             if not result.shouldStop:
                 verdict, text = listed.get(entry.name, usual)
@@ -98,7 +101,7 @@ class Suite(unittest.TestSuite):
                 return
             group = self.all[at:at + self.together(self.all, at)]
             at += len(group)
-            self.result.group, self.result.by_id = group, None
+            self.result.turn_of(group)
             if self.suite_of(group[0]) is None:
                 yield group[0].take()
                 continue
