@@ -3,6 +3,7 @@ package run
 import (
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -119,14 +120,29 @@ func (e *earlierRuns) readLast(to map[suiteCase]lastRun, only string) error {
 				whole := suiteCase{file: one.file}
 				to[whole] = lastRun{to[whole].failed || last.failed, last.at}
 			}
-			if top, _, sub := strings.Cut(one.name, "/"); sub && last.failed && e.cfg.Framework == Go { // it may have run by itself
-				if one.name = top; to[one].at < last.at {
-					to[one] = last
-				}
+			if !last.failed {
+				continue
+			}
+			if one.name = e.cfg.collectedAs(one.name); to[one].at <= last.at {
+				to[one] = last
 			}
 		}
 	}
 	return err
+}
+
+var laterRun = regexp.MustCompile(` \(run \d+\)$`)
+
+// collectedAs is the name of the test that must run for a case to: a Go subtest may have run by itself, and a test of Python several times.
+func (c *Config) collectedAs(name string) string {
+	switch c.Framework {
+	case Go:
+		name, _, _ = strings.Cut(name, "/")
+	case Pytest, Unittest:
+		name = laterRun.ReplaceAllString(name, "")
+	case Command:
+	}
+	return name
 }
 
 // pastRunsMax is among how many runs those are looked for that are meant.

@@ -92,6 +92,19 @@ func TestAFailureBeforeTheRecentRunsIsFound(t *testing.T) {
 	}
 }
 
+func TestATestHasFailedLastWhenALaterRunOfItHas(t *testing.T) {
+	t.Parallel()
+	for day, want := range map[int]bool{1: true, 2: false} { // since the second it has passed
+		runs := oldRuns(t, "main")
+		must.Get(runs.cfg.Mesh.(oldMesh).db.Exec(`INSERT INTO test_results
+  SELECT * REPLACE (id + 1 AS id, name || ' (run 2)' AS name, 'failed' AS verdict) FROM test_results WHERE seconds = ?`, day))(t)
+		p := must.Get(runs.past(oldCases()))(t)
+		if failed, _ := p.of(&oldCases()[0]); failed != want {
+			t.Errorf("its second run failed %d days ago: it has failed last: %v", day, failed)
+		}
+	}
+}
+
 func TestNamesThatAStatementHasNoRoomForAreLeftOut(t *testing.T) {
 	t.Parallel()
 	var cases []suite.Case
