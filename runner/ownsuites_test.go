@@ -95,7 +95,7 @@ def pytest_runtest_teardown(item):
         item.session.items[:] = items
 `}
 	got := runChunk(t, tree, suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_a test_a.py::test_b")})
-	if got.want(t, "made.py::", labmesh.TestError, "it is broken"); got.outcome.OK {
+	if got.want(t, "pytest::", labmesh.TestError, "it is broken"); got.outcome.OK {
 		t.Errorf("it has passed:\n%s", got.verdicts())
 	}
 }

@@ -173,7 +173,7 @@ func (s *session) line(line []byte) {
 		if s.ahead == nil {
 			s.found.broke(e.ID, why)
 		} else { // as by a plugin that collects more while tests run: no list has that
-			s.c.record(verdict{file: cmp.Or(clipName(e.ID), string(s.c.conf.Framework)), verdict: labmesh.TestError, message: why})
+			s.c.record(verdict{file: string(s.c.conf.Framework), verdict: labmesh.TestError, message: "amid the tests it could not collect " + e.ID + "\n" + why})
 		}
 	case kindSkipped:
 		s.found.skipped[e.ID] = e.Text

@@ -230,9 +230,7 @@ class Result(unittest.TextTestResult):
     def addSkip(self, test, reason):
         super().addSkip(test, reason)
         if isinstance(test, unittest.case._SubTest):  # the test goes on
-            entry = self.ended[self.open]
-            entry[0] = max(entry[0], "skipped", key=RANKS.index)
-            entry[1].append("%s: %s" % (test._subDescription(), reason))
+            self.say(test.test_case, "skipped", "%s: %s" % (test._subDescription(), reason), False)
             return
         if self.whose(test) is None:  # a class or a module
             if not test.id().startswith("tearDown"):  # else its tests have run
