@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 from labmesh_order import Order, tear_down
-from labmesh_reports import judge, properties, reason, sections, subtest
+from labmesh_reports import final, judge, properties, reason, sections, subtest
 from labmesh_seat import seated
 from labmesh_shared import excuses, fixture_line, shared_by, stints, takes_down
 from labmesh_status import Status
@@ -242,7 +242,7 @@ class Plugin:
         """A test is over, whichever of its tries was the last."""
         if run is None or not reports:
             return
-        verdict, text = judge(reports)
+        verdict, text = final(reports)
         if verdict in ("failed", "error") and self.words and self.item:
             text += not_known(self.words.unknown_marks([self.item]))
         if verdict == "skipped" and " depends on " in text:

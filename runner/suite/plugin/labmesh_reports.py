@@ -86,9 +86,6 @@ def judge(reports):
                 failures += 1
             else:
                 texts.append(text)
-    calls = [r for r in reports if r.when not in ("setup", "teardown")]
-    if verdict == "passed" and not any(r.passed for r in calls):  # nor does pytest count it as that
-        return "skipped", "a plugin, or a conftest.py, " + ("gave it the outcome %s" % calls[-1].outcome if calls else "did not say that it has passed")
     if verdict in ("failed", "error"):
         most, seen = 1200, set()
         for r in reports:
@@ -97,3 +94,12 @@ def judge(reports):
                     seen.add(name)
                     texts.append("--- %s ---\n%s" % (name, content[-most:]))
     return verdict, "\n".join(texts)
+
+
+def final(reports: "list[TestReport]") -> "tuple[str, str]":
+    """What judge says of a test that is over. It has passed only where pytest counts it so."""
+    verdict, text = judge(reports)
+    calls = [r for r in reports if r.when not in ("setup", "teardown")]
+    if verdict != "passed" or any(r.passed for r in calls):
+        return verdict, text
+    return "skipped", "a plugin, or a conftest.py, " + ("gave it the outcome %s" % calls[-1].outcome if calls else "did not say that it has passed")

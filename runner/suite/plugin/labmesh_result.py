@@ -94,7 +94,7 @@ class Result(unittest.TextTestResult):
         helpers.watch(self.stack, self.plan.get("timeout"))
 
     def entry_of(self, test: object) -> "Entry | None":
-        """That of a test which was collected."""
+        """That of a test which was collected, or taken in."""
         entry = self.entries.get(id(test))
         return entry if entry and entry.test() is test else None  # else another object has its address by now
 
@@ -143,9 +143,11 @@ class Result(unittest.TextTestResult):
         own = self.whose(test) or self.take_in(test)
         if self.is_over(own.name):
             del self.ended[own.name]
+            self.unready = None
         self.begin(own)
         self.ran = True
-        self.going.setdefault(own.name, get_ident())
+        if self.entry_of(test):  # else it is a part of its host
+            self.going[own.name] = get_ident()
         super().startTest(test)
 
     def addSuccess(self, test):
