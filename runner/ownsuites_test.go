@@ -116,3 +116,19 @@ def pytest_report_teststatus(report):
 		runChunk(t, tree, suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_a")}).want(t, "test_a.py::test_a", labmesh.TestSkipped, says)
 	}
 }
+
+func TestALoopOfAPluginNeedNotSayThatATestIsOver(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	for _, each := range []string{
+		"item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location); runtestprotocol(item)",
+		"item.ihook.pytest_runtest_logreport(report=runtestprotocol(item, log=False)[1])",
+	} {
+		tree := map[string]string{"test_a.py": "def test_a(): assert 0\ndef test_b(): pass\n",
+			"conftest.py": "from _pytest.runner import runtestprotocol\ndef pytest_runtestloop(session):\n    for item in session.items: " + each + "\n    return True\n"}
+		got := runChunk(t, tree, suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_a test_a.py::test_b")})
+		if want := "test_a.py::test_a failed\ntest_a.py::test_b passed\n"; got.verdicts() != want {
+			t.Errorf("by %s:\n%s", each, got.verdicts())
+		}
+	}
+}

@@ -254,6 +254,15 @@ class Plugin:
         if self.plan.get("fail_fast") and verdict in ("failed", "error") and name not in self.plan.get("quarantine", ()):
             self.config.labmesh_session.shouldstop = "fail fast"
 
+    def end_unfinished(self) -> None:
+        """Ends the tests of which a plugin has given reports and no finish. One that began and was not torn down has ended the session."""
+        for nodeid, reports in self.beside.items():
+            if any(report.when == "teardown" for report in reports):
+                self.end(self.run_of(nodeid), reports)
+        for nodeid, reports in self.unannounced.items():
+            if any(report.failed or report.when == "call" and not self.times[self.ids.get(nodeid)] for report in reports):
+                self.end(self.run_of(nodeid), reports)
+
     def arrive(self, item: "Item") -> None:
         """Notes which modules and classes this interpreter comes to after their first test."""
         before = self.predecessor.get(item)
@@ -653,9 +662,7 @@ def main():
         failed_by = plugin.status.set_by
         if code == NO_TESTS and not plan.get("collect") and plugin.order.over is None:
             code = 0  # all that it was to run skipped itself, or others run it
-        for nodeid, reports in plugin.unannounced.items():  # as where a check after a test has failed it
-            if any(report.failed for report in reports):
-                plugin.end(plugin.run_of(nodeid), reports)
+        plugin.end_unfinished()
         for nodeid in plugin.silent:
             events.write("end", id=plugin.ids.get(nodeid, nodeid), verdict="skipped", seconds=0, text="a plugin, or a conftest.py, had it not run")
         if access(plan["coverage"], os.F_OK):
