@@ -2,6 +2,7 @@ package suite
 
 import (
 	"cmp"
+	"regexp"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/estimate"
@@ -56,6 +57,11 @@ func (c *Case) work() estimate.Work { return work(c.File, c.Name, c.Params) }
 func work(file, name, params string) estimate.Work {
 	return estimate.Work{Group: file, Name: name, Variant: params}
 }
+
+var laterRun = regexp.MustCompile(` \(run \d+\)$`)
+
+// FirstRun is the name of a Python test, from that of any of its runs in one interpreter.
+func FirstRun(name string) string { return laterRun.ReplaceAllString(name, "") }
 
 // Worker is a worker that fits the suite and takes work.
 type Worker struct {

@@ -75,6 +75,24 @@ func TestASkippedRetryClearsNoFailure(t *testing.T) {
 }
 
 // TestAFileThatSkippedItselfIsNotRun, though nobody knows how long it takes.
+// A check for leaks that a plugin makes after the tests passes where one of them runs alone.
+func TestTheRetryOfATestClearsNoFailureOfWhatIsMadeBesideIt(t *testing.T) {
+	t.Parallel()
+	for made, cleared := range map[string]bool{"no_leaks": false, "no_leaks (run 2)": false, "a (run 2)": true} {
+		q := suite.New(casesOf("a"), suite.Options{Retries: 1})
+		q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
+		for i, v := range []labmesh.TestVerdict{labmesh.TestFailed, labmesh.TestPassed} {
+			c, records := hand(t, q, start), []labmesh.TestCase{record("a", v), record(made, v)}
+			records[0].Framework, records[1].Framework = "pytest", "pytest"
+			q.Recorded(c.ID, suite.Source{Task: labmesh.TaskID(fmt.Sprint("t", i)), Attempt: 1, Worker: "w1"}, 0, records, start)
+			q.Ended(c.ID, suite.Source{}, suite.End{OK: !v.Bad(), Started: true, Cause: labmesh.CauseExit}, start)
+		}
+		if n := q.Counts(); !q.Done() || n.Total != 2 || (n.Bad == 0) != cleared {
+			t.Errorf("%s: %+v", made, n)
+		}
+	}
+}
+
 func TestAFileThatSkippedItselfIsNotRun(t *testing.T) {
 	t.Parallel()
 	var cases []suite.Case

@@ -205,7 +205,7 @@ func (v *verdicts) ran(it *item, run Run, mine bool) (again bool) {
 		v.failures++
 	}
 	bad := slices.ContainsFunc(it.Runs, func(r Run) bool { return r.Verdict.Bad() })
-	if at := len(it.Runs); bad && it.Verdict.Bad() && !proves(run, it.Last()) { // the failure stands, and what it says
+	if at := len(it.Runs); bad && it.Verdict.Bad() && (!proves(run, it.Last()) || !mine && v.unasked(it, run)) { // the failure stands, and what it says
 		it.Runs = slices.Insert(it.Runs, at-1, run)
 	} else {
 		it.Runs, it.Verdict = append(it.Runs, run), run.Verdict
@@ -214,6 +214,16 @@ func (v *verdicts) ran(it *item, run Run, mine bool) (again bool) {
 	it.Case.Quarantined = it.Case.Quarantined || run.Quarantined
 	v.counts.add(&it.Result, 1)
 	return mine && v.settle(it)
+}
+
+// unasked reports whether a case of Python has passed in a retry that is not its own: it is made as the run goes on, as a check of all
+// tests before it is, and has seen other tests this time.
+func (v *verdicts) unasked(it *item, run Run) bool {
+	if !it.strange || run.Verdict.Bad() || run.Framework != "pytest" && run.Framework != "unittest" {
+		return false
+	}
+	of := v.byWork[work(run.File, FirstRun(run.Name), run.Params)]
+	return of == nil || of.strange
 }
 
 // notBuilt reports whether a test did not run because its Go package does not build.

@@ -3,7 +3,6 @@ package run
 import (
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -131,15 +130,13 @@ func (e *earlierRuns) readLast(to map[suiteCase]lastRun, only string) error {
 	return err
 }
 
-var laterRun = regexp.MustCompile(` \(run \d+\)$`)
-
 // collectedAs is the name of the test that must run for a case to: a Go subtest may have run by itself, and a test of Python several times.
 func (c *Config) collectedAs(name string) string {
 	switch c.Framework {
 	case Go:
 		name, _, _ = strings.Cut(name, "/")
 	case Pytest, Unittest:
-		name = laterRun.ReplaceAllString(name, "")
+		name = suite.FirstRun(name)
 	case Command:
 	}
 	return name

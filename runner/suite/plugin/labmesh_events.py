@@ -347,7 +347,7 @@ def say_skipped(events, share, name, reason):
 def list_all(plan, events, names):
     """Says what is in the whole suite, to those who have workers begin with shares of it."""
     with open(plan["listed"], "w", encoding="ascii") as f:
-        f.write(_own.dumps(names))  # json.dump takes ten times as long
+        json.dump(names, f)
     events.write("listed")
 
 
