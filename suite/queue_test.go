@@ -197,8 +197,12 @@ func TestEveryCaseHasExactlyOneVerdict(t *testing.T) {
 			if lost[r.Case.ID] && r.Verdict == labmesh.TestCrashed {
 				continue // lost three times just when it was its turn
 			}
+			passedLater := func(run suite.Run) bool { return run.Verdict == labmesh.TestPassed && run.Try > r.Last().Try }
+			if (together != "" || r.Case.Chained) && r.Verdict == labmesh.TestFailed && slices.ContainsFunc(r.Runs, passedLater) {
+				continue // its chain ran once more for an earlier try of another case, at which the model has it fail: that counts
+			}
 			if r.Case.ID != list[i].ID || r.Verdict != want || r.Flaky != flaky {
-				t.Fatalf("%s: verdict %q flaky %v, want %q %v (%+v)", r.Case.ID, r.Verdict, r.Flaky, want, flaky, tr)
+				t.Fatalf("%s: verdict %q flaky %v, want %q %v (%+v) after %+v", r.Case.ID, r.Verdict, r.Flaky, want, flaky, tr, r.Runs)
 			}
 			again := together != "" || r.Case.Chained // for the sake of those after it
 			if got := m.runs[r.Case.ID]; !tr.kills && (got < len(r.Runs) || got > len(r.Runs) && !again) {
