@@ -210,9 +210,17 @@ func (in *Input) Close() {
 		return
 	default:
 	}
-	in.ReadBytes()
 	in.mu.Lock()
-	for _, f := range []**os.File{&in.to, &in.look, &in.theirs} {
+	if in.to != nil {
+		in.to.Close() // which ends a Write that waits
+		in.to = nil
+	}
+	in.mu.Unlock()
+	in.writing.Lock() // a Write may not have counted what the program has read of it
+	in.ReadBytes()
+	in.writing.Unlock()
+	in.mu.Lock()
+	for _, f := range []**os.File{&in.look, &in.theirs} {
 		if *f != nil {
 			(*f).Close()
 			*f = nil
