@@ -198,8 +198,8 @@ func TestEveryCaseHasExactlyOneVerdict(t *testing.T) {
 				continue // lost three times just when it was its turn
 			}
 			passedLater := func(run suite.Run) bool { return run.Verdict == labmesh.TestPassed && run.Try > r.Last().Try }
-			if (together != "" || r.Case.Chained) && r.Verdict == labmesh.TestFailed && slices.ContainsFunc(r.Runs, passedLater) {
-				continue // its chain ran once more for an earlier try of another case, at which the model has it fail: that counts
+			if (together != "" || r.Case.Chained) && r.Last().Try <= tr.fails && slices.ContainsFunc(r.Runs, passedLater) {
+				want, flaky = labmesh.TestFailed, false // its chain ran once more for an earlier try of another case, at which the model has it fail: that counts
 			}
 			if r.Case.ID != list[i].ID || r.Verdict != want || r.Flaky != flaky {
 				t.Fatalf("%s: verdict %q flaky %v, want %q %v (%+v) after %+v", r.Case.ID, r.Verdict, r.Flaky, want, flaky, tr, r.Runs)
