@@ -1,8 +1,11 @@
 package runner_test
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
+	"github.com/labmesh/labmesh/internal/must"
 	"github.com/labmesh/labmesh/runner/suite"
 )
 
@@ -45,6 +48,39 @@ func TestAProjectIsInstalledAsAtHome(t *testing.T) {
 		a := b.attempt(t, tree, suite.Config{Framework: f, Paths: ids("."), Share: &suite.Share{Parts: 1}})
 		a.Task.Spec.Env = map[string]string{"PYTHONPATH": "src", "MESH_TEST_INSTALLED": installed}
 		if c := b.run(t, a); c.result.Passed != 4 {
+			t.Errorf("%s:\n%s%+v", f, c.verdicts(), c.cases)
+		}
+	}
+}
+
+const findsBoth = `
+import os, subprocess, sys, unittest
+import calendar, mine, theirs
+class Case(unittest.TestCase):
+    def test_here(self):
+        self.assertEqual((calendar.isleap(2024), mine.OF, theirs.OF), (True, "project", "worker"))
+        self.assertNotIn("MESH_TEST_LATE", os.environ)
+    def test_place(self):
+        self.assertEqual(mine.__file__, os.path.abspath("src/mine/__init__.py"))
+    def test_child(self):
+        code = "import calendar, extra, mine, theirs; print(calendar.isleap(2024), mine.OF, theirs.OF)"
+        self.assertEqual(subprocess.check_output("'%s' -Bc '%s'" % (sys.executable, code), shell=True, cwd="/"), b"True project worker\n")
+`
+
+// TestLateSourcesHideNoModule but another version of the project.
+func TestLateSourcesHideNoModule(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	tree := map[string]string{"test_a.py": findsBoth, "src/types.py": "", "src/calendar.py": "", "src/extra.py": "", "src/theirs.py": "OF = 'project'", "src/mine/__init__.py": "OF = 'project'"}
+	b := newBed(t)
+	site := t.TempDir()
+	for _, name := range []string{"theirs.py", "mine.py"} {
+		must.Do(t, os.WriteFile(filepath.Join(site, name), []byte("OF = 'worker'"), 0o644))
+	}
+	for _, f := range []suite.Framework{suite.Pytest, suite.Unittest} {
+		a := b.attempt(t, tree, suite.Config{Framework: f, Paths: ids("test_a.py"), Share: &suite.Share{Parts: 1}})
+		a.Task.Spec.Env = map[string]string{"PYTHONPATH": site, "MESH_TEST_LATE": `[{"dir": "src", "own": ["mine"]}, {"dir": "ignored"}]`}
+		if c := b.run(t, a); c.result.Passed != 3 {
 			t.Errorf("%s:\n%s%+v", f, c.verdicts(), c.cases)
 		}
 	}

@@ -24,6 +24,9 @@ const addedOptions = "PYTEST_ADDOPTS"
 // testDir says where tests of Python begin, from the root of what is sent. It is no field of a chunk: older workers would refuse that.
 const testDir = "MESH_TEST_DIR"
 
+// testLate has the directories that Python is to search last, as JSON.
+const testLate = "MESH_TEST_LATE"
+
 // testInstalled has what is installed of the project, as JSON of at most installedBytesMax: each task of the suite carries it.
 const (
 	testInstalled     = "MESH_TEST_INSTALLED"
@@ -132,13 +135,20 @@ func stackThere(task *labmesh.Spec) {
 	}
 }
 
-// findThere has the tasks of a suite find packages in these directories of it. It says so.
-func findThere(task *labmesh.Spec, dirs []string) (said string) {
-	if len(dirs) == 0 {
-		return ""
+// findThere has the tasks of a suite find the packages of its project. It says so.
+func findThere(task *labmesh.Spec, project *detect.Project) (said string) {
+	if len(project.Sources) > 0 {
+		setUnlessGiven(task, "PYTHONPATH", strings.Join(project.Sources, string(filepath.ListSeparator)))
+		said = ", with PYTHONPATH=" + printable(task.Env["PYTHONPATH"])
 	}
-	setUnlessGiven(task, "PYTHONPATH", strings.Join(dirs, string(filepath.ListSeparator)))
-	return ", with PYTHONPATH=" + printable(task.Env["PYTHONPATH"])
+	for _, late := range project.Late {
+		said += ", with " + printable(late.Dir) + " last on the path"
+	}
+	if len(project.Late) > 0 {
+		text, _ := json.Marshal(project.Late) // they are strings
+		setUnlessGiven(task, testLate, string(text))
+	}
+	return said
 }
 
 // installThere has the tasks of a suite find the project installed as it is here, unless --env says otherwise.

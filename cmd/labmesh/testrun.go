@@ -58,11 +58,11 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	}
 	p.Ship = f.ship.paths // with what is to be installed
 	if _, told := cfg.Task.Env["PYTHONPATH"]; told {
-		project.Sources, project.Built = nil, nil
+		project.Sources, project.Late, project.Built = nil, nil, nil
 	} else {
 		r.notePythonPath()
 	}
-	a.note("labmesh: suite %s: %s, %s of %s, %s sent%s", cfg.ID, cfg.Framework, english.Plural(stats.Files, "file", "files"), p.Root, bytesText(stats.SentBytes), findThere(&cfg.Task, project.Sources))
+	a.note("labmesh: suite %s: %s, %s of %s, %s sent%s", cfg.ID, cfg.Framework, english.Plural(stats.Files, "file", "files"), p.Root, bytesText(stats.SentBytes), findThere(&cfg.Task, &project))
 	r.settle(ctx, &cfg, &project)
 	if uses.Visible {
 		setUnlessGiven(&cfg.Task, labmesh.VisibleVariable, "1")

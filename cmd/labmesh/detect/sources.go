@@ -38,6 +38,9 @@ var sourceSigns = []*regexp.Regexp{
 	regexp.MustCompile(`(?m)^\s*sources\s*=\s*\[\s*["']([^"']+)["']`),
 }
 
+// holders are usual names of such directories, which may have an __init__.py by mistake.
+var holders = []string{"src", "source", "sources", "lib", "python"}
+
 // versionFile is how setuptools-scm, hatch-vcs and pdm are told where to write the version. No other ignored file is to be sent by it.
 var versionFile = regexp.MustCompile(`\b(?:write_to|version[-_]file)["']?\s*[:=]\s*["']((?:[^"'\n]*/)?_*(?:scm_)?(?:version|about)_*\.py)["']`)
 
@@ -71,6 +74,8 @@ var ofPython = regexp.MustCompile(`(^|/)lib(64)?/(python|pypy)\d`)
 type Project struct {
 	// Sources are directories and archives in the root, as seen from there, in which it finds packages, or would once the project were installed.
 	Sources []string
+	// Late are more such directories, which would hide other modules.
+	Late []Late
 	// Built are packages of such directories that do not count: here they are installed with compiled modules, which their sources lack.
 	Built []string
 	// Installed is empty where anything is Built: then that of the workers counts.
@@ -86,20 +91,18 @@ func (p *Suite) Project(ctx context.Context) Project {
 	if p.Framework != suiterun.Pytest && p.Framework != suiterun.Unittest {
 		return Project{}
 	}
-	var dirs, built []string
-	add := func(dir string) {
-		if rel, err := filepath.Rel(p.Root, dir); err == nil && filepath.IsLocal(rel) && !strings.ContainsRune(rel, filepath.ListSeparator) && holds(dir, "") {
-			if rel = filepath.ToSlash(rel); !ofPython.MatchString(rel) && !slices.Contains(dirs, rel) {
-				dirs = append(dirs, rel)
-			}
+	var found Project
+	seen, packages := pythonFinds(ctx)
+	var foreign, standard []string
+	for _, dir := range seen {
+		if rel := p.sourceDir(dir); rel != "" {
+			found.add(p.Root, rel, foreign)
+		} else if foreign = append(foreign, dir); ofPython.MatchString(dir) && !strings.Contains(dir, "-packages") {
+			standard = append(standard, dir)
 		}
 	}
-	seen, packages := pythonFinds(ctx)
-	for _, dir := range seen {
-		add(dir)
-	}
 	here, _ := os.Getwd() // `python -m pytest` looks there too; without it nothing is found
-	added := Installed{installedFrom(p.Root, p.Paths, append(slices.Clone(seen), here)), renamedIn(p.Root, packages)}
+	found.Installed = Installed{installedFrom(p.Root, p.Paths, append(slices.Clone(seen), here)), renamedIn(p.Root, packages)}
 	installed := slices.DeleteFunc(slices.Clone(seen), func(dir string) bool {
 		return filepath.Base(dir) != "site-packages" && filepath.Base(dir) != "dist-packages"
 	})
@@ -111,18 +114,44 @@ func (p *Suite) Project(ctx context.Context) Project {
 				continue
 			}
 			seen = append(seen, dir)
-			if name := builtElsewhere(dir, installed); name == "" {
-				add(dir)
-			} else {
-				built = append(built, name)
+			switch name, rel := builtElsewhere(dir, installed), p.sourceDir(dir); {
+			case name != "":
+				found.Built = append(found.Built, name)
+			case rel == "":
+			case p.importedAsPackage(rel):
+				found.Late = append(found.Late, Late{Dir: rel})
+			default:
+				found.add(p.Root, rel, standard) // a package that is installed may be a copy of this one
 			}
 		}
 	}
-	if len(built) > 0 {
-		added = Installed{}
+	if len(found.Built) > 0 {
+		found.Installed = Installed{}
 	}
 	others := slices.DeleteFunc(slices.Clone(seen), func(dir string) bool { return ofPython.MatchString(dir) || isSource(p.Root, dir) })
-	return Project{dirs, built, added, slices.Concat(installed, others), versionOf(seen)}
+	found.Packages, found.Python = slices.Concat(installed, others), versionOf(seen)
+	return found
+}
+
+// sourceDir is a directory or archive as seen from the root; "" where it is not there, not of the project, or fits no PYTHONPATH.
+func (p *Suite) sourceDir(dir string) string {
+	rel, err := filepath.Rel(p.Root, dir)
+	if rel = filepath.ToSlash(rel); err != nil || !filepath.IsLocal(rel) || strings.ContainsRune(rel, filepath.ListSeparator) || !holds(dir, "") || ofPython.MatchString(rel) {
+		return ""
+	}
+	return rel
+}
+
+// add takes a directory of sources, which Python searches after some others.
+func (p *Project) add(root, dir string, before []string) {
+	if slices.Contains(p.Sources, dir) || slices.ContainsFunc(p.Late, func(l Late) bool { return l.Dir == dir }) {
+		return
+	}
+	if own, clash := unhidden(filepath.Join(root, dir), before); clash {
+		p.Late = append(p.Late, Late{dir, own})
+	} else {
+		p.Sources = append(p.Sources, dir)
+	}
 }
 
 // builtElsewhere is a package of dir that has compiled modules where it is installed, and none in dir; "" where there is none.
@@ -207,7 +236,9 @@ func sourcesOf(root, below string) (dirs []string, found bool) {
 	if dir == "" {
 		return nil, false
 	}
-	dirs = named(dir, texts, sourceSigns...)
+	dirs = slices.DeleteFunc(named(dir, texts, sourceSigns...), func(at string) bool { // other tools have such settings for a package
+		return isFile(filepath.Join(at, "__init__.py")) && !slices.Contains(holders, filepath.Base(at))
+	})
 	if !holds(filepath.Join(dir, "src", "__init__.py"), "") {
 		dirs = append(dirs, filepath.Join(dir, "src")) // where all tools look that are not told otherwise
 	}

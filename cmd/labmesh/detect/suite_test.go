@@ -168,6 +168,9 @@ func TestWhereAProjectHasItsPackages(t *testing.T) {
 		"the project around":     {map[string]string{"pyproject.toml": "[project]\n", "tests/pyproject.toml": "[tool.black]\n"}, "src"},
 		"a package called src":   {map[string]string{"pyproject.toml": "[project]\n", "src/__init__.py": ""}, ""},
 		"settings of tools only": {map[string]string{"pyproject.toml": "[tool.black]\nline-length = 99\n", "setup.cfg": "[flake8]\n"}, ""},
+		"a setting of towncrier": {map[string]string{"pyproject.toml": "[project]\n[tool.towncrier]\npackage_dir = 'src/a'\n", "src/a/__init__.py": ""}, "src"},
+		"packages with a slash":  {map[string]string{"pyproject.toml": "[project]\n[tool.setuptools]\npackages = ['a/b']\n", "a/__init__.py": ""}, "src"},
+		"a stray __init__.py":    {map[string]string{"setup.py": "setup(package_dir={'': 'src'})", "src/__init__.py": ""}, "src"},
 		"no project":             {map[string]string{"a.py": ""}, ""},
 	} {
 		root := tree(t, c.files)

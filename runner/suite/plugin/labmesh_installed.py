@@ -5,6 +5,8 @@ import os
 import re
 import sys
 from functools import wraps
+from importlib.machinery import ModuleSpec, PathFinder
+from types import SimpleNamespace
 
 from labmesh_events import here
 
@@ -133,9 +135,33 @@ def keep_in_children(python: str, path: str) -> None:
         os.supports_fd.add(execve)
 
 
+def put_last(directory: str, own: "list[str]", links: str) -> None:
+    """Has Python search a directory after all others, except for the project's own modules. Programs that it starts get links to those,
+    and to what hides no other module."""
+    if not os.path.isdir(directory):  # it may be ignored
+        return
+    os.makedirs(links, exist_ok=True)
+    for file in os.listdir(directory):
+        name = file.partition(".")[0]
+        if name in own or name and not getattr(PathFinder.find_spec(name), "has_location", False):
+            with contextlib.suppress(FileExistsError):  # an interpreter before has made it
+                os.symlink(os.path.join(directory, file), os.path.join(links, file))
+
+    def find_spec(name: str, _target: object = None) -> "ModuleSpec | None":  # not by the link: they may look for files above them
+        return PathFinder.find_spec(name, [directory]) if name in own else None
+
+    finder: Any = SimpleNamespace(find_spec=find_spec)
+    sys.path_importer_cache[links] = finder
+    sys.path.insert(1, links)
+    sys.path.append(directory)
+    put_first("PYTHONPATH", links)
+
+
 def install(plan: dict) -> None:
     """Installs what this machine lacks of the project, for this interpreter and what it starts. cmd/labmesh/detect finds that."""
     site = os.path.join(os.path.dirname(plan["events"]), "installed")
+    for number, late in enumerate(json.loads(os.environ.pop("MESH_TEST_LATE", "") or "[]")):
+        put_last(os.path.normpath(os.path.join(here, late["dir"])), late.get("own", ()), "%s.%d" % (site, number))
     given = json.loads(os.environ.pop("MESH_TEST_INSTALLED", "") or "{}")
     packages = given.get("packages", {})
     for name, source in packages.items():

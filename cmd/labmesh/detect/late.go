@@ -1,0 +1,68 @@
+package detect
+
+import (
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Workers find the sources of a project by PYTHONPATH, which Python searches first. An installation is searched last. So a types.py or
+// redis.py among the sources, which does no harm here, would there hide the module of that name.
+
+// importersLooked bounds the files of tests that are read for how they import the project.
+const importersLooked = 50
+
+// Late is a directory of sources that workers search after their own modules.
+type Late struct {
+	Dir string `json:"dir"` // as seen from the root
+	// Own are its modules that still count before those of a worker, which may have another version of the project.
+	Own []string `json:"own,omitempty"`
+}
+
+// unhidden are the modules of a directory that none of some others has, and whether there are any that they have.
+func unhidden(dir string, others []string) (own []string, clash bool) {
+	entries, _ := os.ReadDir(dir) // an archive has none
+	for _, e := range entries {
+		name, _, _ := strings.Cut(e.Name(), ".")
+		switch {
+		case name == "" || slices.Contains(own, name) || !hasModule(dir, name):
+		case name != "test" && name != "tests" && slices.ContainsFunc(others, func(other string) bool { return hasModule(other, name) }):
+			clash = true
+		default:
+			own = append(own, name)
+		}
+	}
+	return own, clash
+}
+
+// hasModule reports whether a directory has a module or package. One without __init__.py hides none.
+func hasModule(dir, name string) bool {
+	if filepath.Base(dir) == "lib-dynload" {
+		entries, _ := os.ReadDir(dir) // it need not be there
+		return slices.ContainsFunc(entries, func(e os.DirEntry) bool { return strings.HasPrefix(e.Name(), name+".") })
+	}
+	return isFile(filepath.Join(dir, name+".py")) || isFile(filepath.Join(dir, name, "__init__.py"))
+}
+
+// importedAsPackage reports whether tests take a directory of the root for a package, as in `from src.redis import pool`.
+func (p *Suite) importedAsPackage(dir string) bool {
+	name := path.Base(dir)
+	imports, looked := regexp.MustCompile(`^\s*(from |import (.*, )?)`+regexp.QuoteMeta(name)+`\b`), 0
+	for file := range p.files() {
+		if !p.speaks(file) || !ofTests.MatchString(file) {
+			continue
+		}
+		for line := range linesWith(head(filepath.Join(p.Root, file)), "from "+name, "import "+name, ", "+name) {
+			if imports.MatchString(line) {
+				return !hasModule(filepath.Join(p.Root, dir), name)
+			}
+		}
+		if looked++; looked == importersLooked {
+			break
+		}
+	}
+	return false
+}

@@ -1,0 +1,35 @@
+package detect
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// TestSourcesThatWouldHideAModuleAreSearchedLast, as they are here.
+func TestSourcesThatWouldHideAModuleAreSearchedLast(t *testing.T) {
+	site := filepath.Join(tree(t, map[string]string{"site-packages/redis/__init__.py": "", "site-packages/tests/__init__.py": "", "site-packages/a/notes": ""}), "site-packages")
+	for name, c := range map[string]struct{ files, test, path, want string }{
+		"none":                    {"a/__init__.py test/__init__.py email/b.py", "import a", "SITE", "[src] []"},
+		"of the standard library": {"a/__init__.py types.py notes.txt", "import a", "SITE", "[] [{src [a]}]"},
+		"asked for by PYTHONPATH": {"calendar.py", "import calendar", "SRC SITE", "[src] []"},
+		"a copy is installed":     {"redis/__init__.py", "import redis", "SITE", "[src] []"},
+		"after what is installed": {"a.py redis.py", "import a", "SITE SRC", "[] [{src [a]}]"},
+		"tests that strayed":      {"a.py tests/__init__.py", "import a", "SITE SRC", "[src] []"},
+		"taken for a package":     {"redis.py", "from src.redis import pool", "SITE", "[] [{src []}]"},
+		"among other imports":     {"redis.py", "import os, src.redis", "SITE", "[] [{src []}]"},
+		"a name that begins so":   {"redis.py", "import srcs", "SITE", "[src] []"},
+	} {
+		files := map[string]string{"pyproject.toml": "[project]\n", "test_a.py": c.test}
+		for file := range strings.FieldsSeq(c.files) {
+			files["src/"+file] = ""
+		}
+		p := Suite{Root: tree(t, files), Framework: "pytest", Paths: []string{"."}}
+		t.Setenv("PYTHONPATH", strings.NewReplacer("SITE", site, "SRC", filepath.Join(p.Root, "src"), " ", string(os.PathListSeparator)).Replace(c.path))
+		if got := p.Project(t.Context()); fmt.Sprint(got.Sources, got.Late) != c.want {
+			t.Errorf("%s: %v %v, want %s", name, got.Sources, got.Late, c.want)
+		}
+	}
+}
