@@ -142,7 +142,9 @@ func findThere(task *labmesh.Spec, project *detect.Project) (said string) {
 		said = ", with PYTHONPATH=" + printable(task.Env["PYTHONPATH"])
 	}
 	for _, late := range project.Late {
-		said += ", with " + printable(late.Dir) + " last on the path"
+		if late.Dir != "." { // where tests begin is first all the same
+			said += ", with " + printable(late.Dir) + " last on the path"
+		}
 	}
 	if len(project.Late) > 0 {
 		text, _ := json.Marshal(project.Late) // they are strings

@@ -93,19 +93,19 @@ func (p *Suite) Project(ctx context.Context) Project {
 	}
 	var found Project
 	seen, packages := pythonFinds(ctx)
-	var foreign, standard []string
+	var standard, installed []string
 	for _, dir := range seen {
 		if rel := p.sourceDir(dir); rel != "" {
-			found.add(p.Root, rel, foreign)
-		} else if foreign = append(foreign, dir); ofPython.MatchString(dir) && !strings.Contains(dir, "-packages") {
+			found.add(p.Root, rel, slices.Concat(standard, installed))
+		}
+		if name := filepath.Base(dir); name == "site-packages" || name == "dist-packages" {
+			installed = append(installed, dir)
+		} else if ofPython.MatchString(dir) && !strings.Contains(dir, "-packages/") {
 			standard = append(standard, dir)
 		}
 	}
 	here, _ := os.Getwd() // `python -m pytest` looks there too; without it nothing is found
 	found.Installed = Installed{installedFrom(p.Root, p.Paths, append(slices.Clone(seen), here)), renamedIn(p.Root, packages)}
-	installed := slices.DeleteFunc(slices.Clone(seen), func(dir string) bool {
-		return filepath.Base(dir) != "site-packages" && filepath.Base(dir) != "dist-packages"
-	})
 	for _, t := range p.Paths {
 		at, _, _ := strings.Cut(t, "::")
 		sources, _ := sourcesOf(p.Root, at)
