@@ -16,6 +16,7 @@ class Case(unittest.TestCase):
     def test_version(self):
         self.assertEqual((version("my.tool"), version("there")), ("1.2+g3", "1"))
         self.assertNotIn("MESH_TEST_INSTALLED", os.environ)
+        self.assertEqual(lab.tools.__file__, os.path.abspath("lib/__init__.py"))
     def test_script(self):
         ran = subprocess.run(["my-tool", "a b"], stdout=subprocess.PIPE, cwd="/", env={"PATH": os.environ["PATH"], "PYTHONDONTWRITEBYTECODE": "1"})
         self.assertEqual((ran.returncode, ran.stdout), (3, b"1.2+g3 a b\n"))
@@ -60,6 +61,7 @@ class Case(unittest.TestCase):
     def test_here(self):
         self.assertEqual((calendar.isleap(2024), mine.OF, theirs.OF), (True, "project", "worker"))
         self.assertNotIn("MESH_TEST_LATE", os.environ)
+        self.assertNotIn(os.path.abspath("src"), sys.path)  # else a conftest.py would not put it first
     def test_place(self):
         self.assertEqual(mine.__file__, os.path.abspath("src/mine/__init__.py"))
     def test_child(self):
@@ -79,7 +81,7 @@ func TestLateSourcesHideNoModule(t *testing.T) {
 	}
 	for _, f := range []suite.Framework{suite.Pytest, suite.Unittest} {
 		a := b.attempt(t, tree, suite.Config{Framework: f, Paths: ids("test_a.py"), Share: &suite.Share{Parts: 1}})
-		a.Task.Spec.Env = map[string]string{"PYTHONPATH": site, "MESH_TEST_LATE": `[{"dir": "src", "own": ["mine"]}, {"dir": "ignored"}]`}
+		a.Task.Spec.Env = map[string]string{"PYTHONPATH": site, "MESH_TEST_LATE": `[{"dir": "src", "own": ["mine"], "guessed": true}, {"dir": "ignored"}]`}
 		if c := b.run(t, a); c.result.Passed != 3 {
 			t.Errorf("%s:\n%s%+v", f, c.verdicts(), c.cases)
 		}

@@ -24,6 +24,7 @@ class Case(unittest.TestCase):
     def test_data(self):
         with open("data.txt") as f: self.assertEqual(f.read(), "api")
         self.assertNotIn("MESH_TEST_DIR", os.environ)
+        self.assertNotIn(os.path.abspath(".."), sys.path)  # else a conftest.py would not put it first
     def test_fails(self):
         os.path.isfile = lambda path, plain=os.path.isfile: plain(path) if "labmesh_" not in sys._getframe(1).f_code.co_filename else 1 / 0
         assert 0
@@ -58,6 +59,18 @@ func TestWhereTestsBeginHidesNothingFromPytest(t *testing.T) {
 		if c.verdicts() != "a/tests/test_a.py::test_a passed\n" {
 			t.Errorf("%s:\n%s%+v", name, c.verdicts(), c.outcome)
 		}
+	}
+}
+
+func TestWithASafePathTheRootComesLast(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	b := newBed(t)
+	tree := map[string]string{"ftplib.py": "1/0", "above.py": "", "src/mine.py": "", "tests/test_a.py": "import above, ftplib, mine\ndef test_a(): pass"}
+	a := b.attempt(t, tree, suite.Config{Framework: suite.Pytest, Paths: ids("tests"), Share: &suite.Share{Parts: 1}})
+	a.Task.Spec.Env = map[string]string{"PYTHONSAFEPATH": "1", "PYTHONPATH": "src"}
+	if c := b.run(t, a); c.verdicts() != "tests/test_a.py::test_a passed\n" {
+		t.Errorf("%s%+v", c.verdicts(), c.outcome)
 	}
 }
 

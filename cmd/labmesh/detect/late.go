@@ -20,6 +20,8 @@ type Late struct {
 	Dir string `json:"dir"` // as seen from the root
 	// Own are its modules that still count before those of a worker, which may have another version of the project.
 	Own []string `json:"own,omitempty"`
+	// Guessed says that Python does not search it here: the files of the project name it.
+	Guessed bool `json:"guessed,omitempty"`
 }
 
 // unhidden are the modules of a directory that none of some others has, and whether there are any that they have.

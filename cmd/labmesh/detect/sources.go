@@ -96,7 +96,7 @@ func (p *Suite) Project(ctx context.Context) Project {
 	var standard, installed []string
 	for _, dir := range seen {
 		if rel := p.sourceDir(dir); rel != "" {
-			found.add(p.Root, rel, slices.Concat(standard, installed))
+			found.add(p.Root, Late{Dir: rel}, slices.Concat(standard, installed))
 		}
 		if name := filepath.Base(dir); name == "site-packages" || name == "dist-packages" {
 			installed = append(installed, dir)
@@ -119,9 +119,9 @@ func (p *Suite) Project(ctx context.Context) Project {
 				found.Built = append(found.Built, name)
 			case rel == "":
 			case p.importedAsPackage(rel):
-				found.Late = append(found.Late, Late{Dir: rel})
+				found.Late = append(found.Late, Late{Dir: rel, Guessed: true})
 			default:
-				found.add(p.Root, rel, standard) // a package that is installed may be a copy of this one
+				found.add(p.Root, Late{Dir: rel, Guessed: true}, standard) // a package that is installed may be a copy of this one
 			}
 		}
 	}
@@ -143,14 +143,15 @@ func (p *Suite) sourceDir(dir string) string {
 }
 
 // add takes a directory of sources, which Python searches after some others.
-func (p *Project) add(root, dir string, before []string) {
-	if slices.Contains(p.Sources, dir) || slices.ContainsFunc(p.Late, func(l Late) bool { return l.Dir == dir }) {
+func (p *Project) add(root string, at Late, before []string) {
+	if slices.Contains(p.Sources, at.Dir) || slices.ContainsFunc(p.Late, func(l Late) bool { return l.Dir == at.Dir }) {
 		return
 	}
-	if own, clash := unhidden(filepath.Join(root, dir), before); clash {
-		p.Late = append(p.Late, Late{dir, own})
+	var clash bool
+	if at.Own, clash = unhidden(filepath.Join(root, at.Dir), before); clash {
+		p.Late = append(p.Late, at)
 	} else {
-		p.Sources = append(p.Sources, dir)
+		p.Sources = append(p.Sources, at.Dir)
 	}
 }
 

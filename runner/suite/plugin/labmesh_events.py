@@ -407,9 +407,15 @@ def enter() -> None:
     share_cores(os.environ.pop("MESH_TEST_THREADS", ""))
     os.makedirs(start, exist_ok=True)
     os.chdir(start)
-    sys.path[0] = os.environ["PWD"] = start
+    os.environ["PWD"] = start
+    sys.path[:0 if getattr(sys.flags, "safe_path", False) else 1] = [start]  # in place of the directory of this program
     if start != here:
-        sys.path.append(here)
+        sys.path.append(unlisted(here))
+
+
+def unlisted(directory: str) -> str:
+    """A directory for the path that is not on it at home. Tests put theirs first unless they find it there, so it is spelled otherwise."""
+    return directory + os.sep
 
 
 def from_start(path: str) -> str:

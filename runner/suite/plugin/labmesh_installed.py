@@ -5,13 +5,15 @@ import os
 import re
 import sys
 from functools import wraps
-from importlib.machinery import ModuleSpec, PathFinder
-from types import SimpleNamespace
+from importlib.machinery import PathFinder
+from importlib.util import spec_from_file_location
 
-from labmesh_events import here
+from labmesh_events import here, unlisted
 
 TYPE_CHECKING = False  # unittest starts sooner without typing
 if TYPE_CHECKING:
+    from collections.abc import Callable
+    from importlib.machinery import ModuleSpec
     from typing import Any
 
 SECTION = re.compile(r"^\[(?:console|gui)_scripts\].*((?:\n(?!\[).*)*)", re.MULTILINE)
@@ -135,6 +137,25 @@ def keep_in_children(python: str, path: str) -> None:
         os.supports_fd.add(execve)
 
 
+def divert(links: str, find: "Callable[[str, Callable[[str], ModuleSpec | None]], ModuleSpec | None]") -> None:
+    """Has a function find the modules of a directory of links, given Python's own. They may look for files above their real place."""
+    PathFinder.find_spec("_", [links])  # this makes its finder
+    finder: Any = sys.path_importer_cache[links]
+    finder.invalidate_caches()  # more links may come before the clock of the file system moves
+    plain = finder.find_spec
+    finder.find_spec = lambda name, *_, **__: find(name, plain)
+
+
+def rename(name: str, directory: str, site: str) -> None:
+    """Has Python find a package by another name than that of its directory."""
+    link, file = os.path.join(site, *name.split(".")), os.path.join(directory, "__init__.py")
+    os.makedirs(os.path.dirname(link), exist_ok=True)
+    with contextlib.suppress(FileExistsError):  # an interpreter before has made it
+        os.symlink(directory, link)
+    if os.path.exists(file):
+        divert(os.path.dirname(link), lambda asked, plain: spec_from_file_location(name, file) if asked == name else plain(asked))
+
+
 def put_last(directory: str, own: "list[str]", links: str) -> None:
     """Has Python search a directory after all others, except for the project's own modules. Programs that it starts get links to those,
     and to what hides no other module."""
@@ -146,12 +167,7 @@ def put_last(directory: str, own: "list[str]", links: str) -> None:
         if name in own or name and not getattr(PathFinder.find_spec(name), "has_location", False):
             with contextlib.suppress(FileExistsError):  # an interpreter before has made it
                 os.symlink(os.path.join(directory, file), os.path.join(links, file))
-
-    def find_spec(name: str, _target: object = None) -> "ModuleSpec | None":  # not by the link: they may look for files above them
-        return PathFinder.find_spec(name, [directory]) if name in own else None
-
-    finder: Any = SimpleNamespace(find_spec=find_spec)
-    sys.path_importer_cache[links] = finder
+    divert(links, lambda name, _: PathFinder.find_spec(name, [directory]) if name in own else None)
     sys.path.insert(1, links)
     sys.path.append(directory)
     put_first("PYTHONPATH", links)
@@ -161,14 +177,12 @@ def install(plan: dict) -> None:
     """Installs what this machine lacks of the project, for this interpreter and what it starts. cmd/labmesh/detect finds that."""
     site = os.path.join(os.path.dirname(plan["events"]), "installed")
     for number, late in enumerate(json.loads(os.environ.pop("MESH_TEST_LATE", "") or "[]")):
-        put_last(os.path.normpath(os.path.join(here, late["dir"])), late.get("own", ()), "%s.%d" % (site, number))
+        directory = os.path.normpath(os.path.join(here, late["dir"]))
+        put_last(unlisted(directory) if late.get("guessed") else directory, late.get("own", ()), "%s.%d" % (site, number))
     given = json.loads(os.environ.pop("MESH_TEST_INSTALLED", "") or "{}")
     packages = given.get("packages", {})
     for name, source in packages.items():
-        link = os.path.join(site, *name.split("."))
-        os.makedirs(os.path.dirname(link), exist_ok=True)
-        with contextlib.suppress(FileExistsError):  # an interpreter before has made it
-            os.symlink(os.path.join(here, source), link)
+        rename(name, os.path.normpath(os.path.join(here, source)), site)
     lacking = [d for d in given.get("distributions", ()) if not is_installed(d["name"], d["version"])]
     sources = [at for at in os.environ.get("PYTHONPATH", "").split(os.pathsep) if at]
     path = [site, *sources, here]

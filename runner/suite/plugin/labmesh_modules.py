@@ -15,7 +15,7 @@ import sys
 from collections.abc import Iterator
 from types import ModuleType
 
-from labmesh_events import here, start
+from labmesh_events import here, start, unlisted
 
 RELATIVE = re.compile(rb"^[ \t]*from[ \t]+(\.+)[\w.]*[ \t]+import\b", re.MULTILINE)
 GIVEN = [os.path.abspath(entry) for entry in sys.path]  # before any test has added to it
@@ -116,7 +116,7 @@ def imported(name: str, starts: "list[str]") -> ModuleType:
 def load(file: str, starts: "list[str]") -> ModuleType:
     """The module of a file of the suite. Starts are the directories that the command line names, or has files of."""
     top, name = module_name(file)
-    if top not in sys.path:
+    if top not in sys.path and unlisted(top) not in sys.path:
         sys.path.insert(0, top)
     path = os.path.join(here, file)
     known = sys.modules.get(name) or imported(name, starts)

@@ -5,7 +5,7 @@ import sys
 from collections.abc import Iterator
 from importlib.machinery import PathFinder
 
-from labmesh_events import here, start
+from labmesh_events import here, start, unlisted
 
 
 def hides(library: "list[str]") -> bool:
@@ -24,12 +24,16 @@ def has(*names: str) -> bool:
 @contextlib.contextmanager
 def library_first() -> "Iterator[None]":
     """Has the standard library come first for a while. In a package, such as tests/ with a tests/http/, it stays so.
-    Within a project that also holds for what is installed; at its top that may be another version of it."""
+    Within a project that also holds for what is installed; at its top that may be another version of it.
+    PYTHONSAFEPATH has all come first."""
     package, top = has("__init__.py"), os.path.dirname(os.__file__)
     within = package and start != here and not has("pyproject.toml", "setup.py", "setup.cfg")
     library = [at for at in sys.path if at == top or os.path.basename(at) == "lib-dynload" or within and at.endswith("-packages")]
-    yields = library and hides(library)
-    if yields:
+    safe = os.environ.get("PYTHONSAFEPATH")
+    yields = not safe and library and hides(library)
+    if safe:
+        sys.path.append(unlisted(sys.path.pop(0)))
+    elif yields:
         sys.path.remove(start)
         sys.path.insert(sys.path.index(library[-1]) + 1, start)
     yield
