@@ -28,18 +28,19 @@ var projectFiles = []string{"pyproject.toml", "setup.cfg", "setup.py"}
 
 // sourceSigns are how projects name the directories that hold their packages.
 var sourceSigns = []*regexp.Regexp{
-	regexp.MustCompile(`(?m)^\s*(?:package[-_]dir|python-source)\s*=\s*["']([^"']+)["']`),         // pdm, maturin
 	regexp.MustCompile(`package[-_]dir\s*=\s*(?:dict\()?\{?\s*["']{2}\s*[:=]\s*["']([^"']+)["']`), // setuptools
 	regexp.MustCompile(`(?m)^package_dir\s*=\s*(?:\n\s+)?=\s*(\S+)`),                              // in setup.cfg
 	regexp.MustCompile(inFind + `where\s*=\s*\[?\s*["']?([^"'\s,\]]+)`),                           // setuptools, found
 	regexp.MustCompile(`find_(?:namespace_)?packages\(\s*(?:where\s*=\s*)?["']([^"']+)["']`),      // in setup.py
 	regexp.MustCompile(`\bfrom\s*=\s*["']([^"']+)["']`),                                           // poetry
-	regexp.MustCompile(`(?m)^\s*packages\s*=\s*\[\s*["']([^"'/]+)/[^"']+["']`),                    // hatch
-	regexp.MustCompile(`(?m)^\s*sources\s*=\s*\[\s*["']([^"']+)["']`),
 }
 
-// holders are usual names of such directories, which may have an __init__.py by mistake.
-var holders = []string{"src", "source", "sources", "lib", "python"}
+// looseSigns are more. Other tools have settings of these names for a package.
+var looseSigns = []*regexp.Regexp{
+	regexp.MustCompile(`(?m)^\s*(?:package[-_]dir|python-source)\s*=\s*["']([^"']+)["']`), // pdm, maturin
+	regexp.MustCompile(`(?m)^\s*packages\s*=\s*\[\s*["']([^"'/]+)/[^"']+["']`),            // hatch
+	regexp.MustCompile(`(?m)^\s*sources\s*=\s*\[\s*["']([^"']+)["']`),
+}
 
 // versionFile is how setuptools-scm, hatch-vcs and pdm are told where to write the version. No other ignored file is to be sent by it.
 var versionFile = regexp.MustCompile(`\b(?:write_to|version[-_]file)["']?\s*[:=]\s*["']((?:[^"'\n]*/)?_*(?:scm_)?(?:version|about)_*\.py)["']`)
@@ -237,9 +238,9 @@ func sourcesOf(root, below string) (dirs []string, found bool) {
 	if dir == "" {
 		return nil, false
 	}
-	dirs = slices.DeleteFunc(named(dir, texts, sourceSigns...), func(at string) bool { // other tools have such settings for a package
-		return isFile(filepath.Join(at, "__init__.py")) && !slices.Contains(holders, filepath.Base(at))
-	})
+	dirs = append(named(dir, texts, sourceSigns...), slices.DeleteFunc(named(dir, texts, looseSigns...), func(at string) bool {
+		return isFile(filepath.Join(at, "__init__.py")) && filepath.Base(at) != "src" // that one has it by mistake
+	})...)
 	if !holds(filepath.Join(dir, "src", "__init__.py"), "") {
 		dirs = append(dirs, filepath.Join(dir, "src")) // where all tools look that are not told otherwise
 	}

@@ -170,7 +170,7 @@ func TestWhereAProjectHasItsPackages(t *testing.T) {
 		"settings of tools only": {map[string]string{"pyproject.toml": "[tool.black]\nline-length = 99\n", "setup.cfg": "[flake8]\n"}, ""},
 		"a setting of towncrier": {map[string]string{"pyproject.toml": "[project]\n[tool.towncrier]\npackage_dir = 'src/a'\n", "src/a/__init__.py": ""}, "src"},
 		"packages with a slash":  {map[string]string{"pyproject.toml": "[project]\n[tool.setuptools]\npackages = ['a/b']\n", "a/__init__.py": ""}, "src"},
-		"a stray __init__.py":    {map[string]string{"setup.py": "setup(package_dir={'': 'src'})", "src/__init__.py": ""}, "src"},
+		"a stray __init__.py":    {map[string]string{"setup.py": "setup(package_dir={'': 'app'})", "app/__init__.py": ""}, "app src"},
 		"no project":             {map[string]string{"a.py": ""}, ""},
 	} {
 		root := tree(t, c.files)
