@@ -56,10 +56,10 @@ func TestAProjectIsInstalledAsAtHome(t *testing.T) {
 
 const findsBoth = `
 import os, subprocess, sys, unittest
-import calendar, mine, theirs
+import calendar, mine, space.part, theirs
 class Case(unittest.TestCase):
     def test_here(self):
-        self.assertEqual((calendar.isleap(2024), mine.OF, theirs.OF), (True, "project", "worker"))
+        self.assertEqual((calendar.isleap(2024), mine.OF, space.part.OF, theirs.OF), (True, "project", "project", "worker"))
         self.assertNotIn("MESH_TEST_LATE", os.environ)
         self.assertNotIn(os.path.abspath("src"), sys.path)  # else a conftest.py would not put it first
     def test_place(self):
@@ -73,15 +73,17 @@ class Case(unittest.TestCase):
 func TestLateSourcesHideNoModule(t *testing.T) {
 	t.Parallel()
 	needPytest(t)
-	tree := map[string]string{"test_a.py": findsBoth, "src/types.py": "", "src/calendar.py": "", "src/extra.py": "", "src/theirs.py": "OF = 'project'", "src/mine/__init__.py": "OF = 'project'"}
+	tree := map[string]string{"test_a.py": findsBoth, "src/types.py": "", "src/calendar.py": "", "src/extra.py": "",
+		"src/space/part.py": "OF = 'project'", "src/theirs.py": "OF = 'project'", "src/mine/__init__.py": "OF = 'project'"}
 	b := newBed(t)
 	site := t.TempDir()
-	for _, name := range []string{"theirs.py", "mine.py"} {
+	must.Do(t, os.Mkdir(filepath.Join(site, "space"), 0o755))
+	for _, name := range []string{"theirs.py", "mine.py", "space/part.py"} {
 		must.Do(t, os.WriteFile(filepath.Join(site, name), []byte("OF = 'worker'"), 0o644))
 	}
 	for _, f := range []suite.Framework{suite.Pytest, suite.Unittest} {
 		a := b.attempt(t, tree, suite.Config{Framework: f, Paths: ids("test_a.py"), Share: &suite.Share{Parts: 1}})
-		a.Task.Spec.Env = map[string]string{"PYTHONPATH": site, "MESH_TEST_LATE": `[{"dir": "src", "own": ["mine"], "guessed": true}, {"dir": "ignored"}]`}
+		a.Task.Spec.Env = map[string]string{"PYTHONPATH": site, "MESH_TEST_LATE": `[{"dir": "src", "yields": ["calendar", "theirs", "types"], "guessed": true}, {"dir": "ignored", "yields": ["*"]}]`}
 		if c := b.run(t, a); c.result.Passed != 3 {
 			t.Errorf("%s:\n%s%+v", f, c.verdicts(), c.cases)
 		}

@@ -15,29 +15,29 @@ import (
 // importersLooked bounds the files of tests that are read for how they import the project.
 const importersLooked = 50
 
-// Late is a directory of sources that workers search after their own modules.
+// allModules stands for each of a directory.
+const allModules = "*"
+
+// Late is a directory of sources of which workers search some modules after their own.
 type Late struct {
 	Dir string `json:"dir"` // as seen from the root
-	// Own are its modules that still count before those of a worker, which may have another version of the project.
-	Own []string `json:"own,omitempty"`
+	// Yields are those modules. The others still come first: a worker may have another version of the project.
+	Yields []string `json:"yields"`
 	// Guessed says that Python does not search it here: the files of the project name it.
 	Guessed bool `json:"guessed,omitempty"`
 }
 
-// unhidden are the modules of a directory that none of some others has, and whether there are any that they have.
-func unhidden(dir string, others []string) (own []string, clash bool) {
+// alsoIn are the modules of a directory that one of some others has too. Tests that were installed by mistake do not count.
+func alsoIn(dir string, others []string) (names []string) {
 	entries, _ := os.ReadDir(dir) // an archive has none
 	for _, e := range entries {
-		name, _, _ := strings.Cut(e.Name(), ".")
-		switch {
-		case name == "" || slices.Contains(own, name) || !hasModule(dir, name):
-		case name != "test" && name != "tests" && slices.ContainsFunc(others, func(other string) bool { return hasModule(other, name) }):
-			clash = true
-		default:
-			own = append(own, name)
+		name := strings.TrimSuffix(e.Name(), ".py")
+		has := func(at string) bool { return hasModule(at, name) }
+		if !slices.Contains([]string{"__init__", "test", "tests"}, name) && has(dir) && slices.ContainsFunc(others, has) {
+			names = append(names, name)
 		}
 	}
-	return own, clash
+	return names
 }
 
 // hasModule reports whether a directory has a module or package. One without __init__.py hides none.

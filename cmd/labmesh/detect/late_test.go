@@ -13,13 +13,13 @@ func TestSourcesThatWouldHideAModuleAreSearchedLast(t *testing.T) {
 	site := filepath.Join(tree(t, map[string]string{"site-packages/redis/__init__.py": "", "site-packages/tests/__init__.py": "", "site-packages/a/notes": ""}), "site-packages")
 	for name, c := range map[string]struct{ files, test, path, want string }{
 		"none":                    {"a/__init__.py test/__init__.py email/b.py", "import a", "SITE", "[src] []"},
-		"of the standard library": {"a/__init__.py types.py notes.txt", "import a", "SITE", "[] [{src [a] true}]"},
+		"of the standard library": {"a/__init__.py types.py notes.txt", "import a", "SITE", "[] [{src [types] true}]"},
 		"asked for by PYTHONPATH": {"calendar.py", "import calendar", "SRC SITE", "[src] []"},
 		"a copy is installed":     {"redis/__init__.py", "import redis", "SITE", "[src] []"},
-		"after what is installed": {"a.py redis.py", "import a", "SITE SRC", "[] [{src [a] false}]"},
+		"after what is installed": {"a.py redis.py", "import a", "SITE SRC", "[] [{src [redis] false}]"},
 		"tests that strayed":      {"a.py tests/__init__.py", "import a", "SITE SRC", "[src] []"},
-		"taken for a package":     {"redis.py", "from src.redis import pool", "SITE", "[] [{src [] true}]"},
-		"among other imports":     {"redis.py", "import os, src.redis", "SITE", "[] [{src [] true}]"},
+		"taken for a package":     {"redis.py", "from src.redis import pool", "SITE", "[] [{src [*] true}]"},
+		"among other imports":     {"redis.py", "import os, src.redis", "SITE", "[] [{src [*] true}]"},
 		"a name that begins so":   {"redis.py", "import srcs", "SITE", "[src] []"},
 	} {
 		files := map[string]string{"pyproject.toml": "[project]\n", "test_a.py": c.test}

@@ -120,7 +120,7 @@ func (p *Suite) Project(ctx context.Context) Project {
 				found.Built = append(found.Built, name)
 			case rel == "":
 			case p.importedAsPackage(rel):
-				found.Late = append(found.Late, Late{Dir: rel, Guessed: true})
+				found.Late = append(found.Late, Late{Dir: rel, Yields: []string{allModules}, Guessed: true})
 			default:
 				found.add(p.Root, Late{Dir: rel, Guessed: true}, standard) // a package that is installed may be a copy of this one
 			}
@@ -148,8 +148,7 @@ func (p *Project) add(root string, at Late, before []string) {
 	if slices.Contains(p.Sources, at.Dir) || slices.ContainsFunc(p.Late, func(l Late) bool { return l.Dir == at.Dir }) {
 		return
 	}
-	var clash bool
-	if at.Own, clash = unhidden(filepath.Join(root, at.Dir), before); clash {
+	if at.Yields = alsoIn(filepath.Join(root, at.Dir), before); len(at.Yields) > 0 {
 		p.Late = append(p.Late, at)
 	} else {
 		p.Sources = append(p.Sources, at.Dir)

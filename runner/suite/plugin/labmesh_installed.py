@@ -156,18 +156,22 @@ def rename(name: str, directory: str, site: str) -> None:
         divert(os.path.dirname(link), lambda asked, plain: spec_from_file_location(name, file) if asked == name else plain(asked))
 
 
-def put_last(directory: str, own: "list[str]", links: str) -> None:
-    """Has Python search a directory after all others, except for the project's own modules. Programs that it starts get links to those,
-    and to what hides no other module."""
+def put_last(directory: str, yields: "list[str]", links: str) -> None:
+    """Has Python look for some modules of a directory last, or for all with a *. Programs that it starts get links to the others,
+    and to those that hide nothing here."""
     if not os.path.isdir(directory):  # it may be ignored
         return
+
+    def first(name: str) -> bool:
+        return name not in yields and "*" not in yields
+
     os.makedirs(links, exist_ok=True)
     for file in os.listdir(directory):
         name = file.partition(".")[0]
-        if name in own or name and not getattr(PathFinder.find_spec(name), "has_location", False):
+        if name and (first(name) or not getattr(PathFinder.find_spec(name), "has_location", False)):
             with contextlib.suppress(FileExistsError):  # an interpreter before has made it
                 os.symlink(os.path.join(directory, file), os.path.join(links, file))
-    divert(links, lambda name, _: PathFinder.find_spec(name, [directory]) if name in own else None)
+    divert(links, lambda name, _: PathFinder.find_spec(name, [directory]) if first(name) else None)
     sys.path.insert(1, links)
     sys.path.append(directory)
     put_first("PYTHONPATH", links)
@@ -178,7 +182,7 @@ def install(plan: dict) -> None:
     site = os.path.join(os.path.dirname(plan["events"]), "installed")
     for number, late in enumerate(json.loads(os.environ.pop("MESH_TEST_LATE", "") or "[]")):
         directory = os.path.normpath(os.path.join(here, late["dir"]))
-        put_last(unlisted(directory) if late.get("guessed") else directory, late.get("own", ()), "%s.%d" % (site, number))
+        put_last(unlisted(directory) if late.get("guessed") else directory, late["yields"], "%s.%d" % (site, number))
     given = json.loads(os.environ.pop("MESH_TEST_INSTALLED", "") or "{}")
     packages = given.get("packages", {})
     for name, source in packages.items():
