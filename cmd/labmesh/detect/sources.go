@@ -3,6 +3,7 @@ package detect
 import (
 	"cmp"
 	"context"
+	"errors"
 	"io/fs"
 	"os"
 	osexec "os/exec"
@@ -17,8 +18,8 @@ import (
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
 
-// pythonPatience bounds the question to the interpreter here.
-const pythonPatience = 3 * time.Second
+// pythonPatience bounds the question to the interpreter here, which may be on a slow share of a busy machine.
+const pythonPatience = 20 * time.Second
 
 // inFind leads to a key of the table `packages.find` of setuptools, whether that is a section or within a line.
 const inFind = `(?:packages\.find\].*\n(?:(?:[^\[\n].*)?\n)*?\s*|\bfind\.|\bfind\s*=\s*\{[^}]*?)`
@@ -85,6 +86,8 @@ type Project struct {
 	Packages []string
 	// Python is the version of the interpreter here, as 3.12; "" where it is not known.
 	Python string
+	// Unasked is why that interpreter has told nothing, if there is one.
+	Unasked error
 }
 
 // Project asks the interpreter here, and reads the files of the project.
@@ -93,7 +96,10 @@ func (p *Suite) Project(ctx context.Context) Project {
 		return Project{}
 	}
 	var found Project
-	seen, packages := pythonFinds(ctx)
+	seen, packages, err := pythonFinds(ctx)
+	if !errors.Is(err, osexec.ErrNotFound) {
+		found.Unasked = err
+	}
 	var standard, installed []string
 	for _, dir := range seen {
 		if rel := p.sourceDir(dir); rel != "" {
@@ -182,12 +188,14 @@ func hasCompiled(dir string) (found bool) {
 }
 
 // pythonFinds are the directories in which the interpreter here finds packages, and those of packages that it knows by name.
-func pythonFinds(ctx context.Context) (dirs []string, packages map[string]string) {
+func pythonFinds(ctx context.Context) (dirs []string, packages map[string]string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, pythonPatience)
 	defer cancel()
-	out, err := osexec.CommandContext(ctx, "python3", "-c", editable).Output()
-	if err != nil {
-		return nil, nil // there is none here, or it does not start: the project's own files say what they say
+	python := osexec.CommandContext(ctx, "python3", "-c", editable)
+	python.WaitDelay = time.Second // a shim may have left a program behind
+	out, err := python.Output()
+	if err != nil && !errors.Is(err, osexec.ErrWaitDelay) {
+		return nil, nil, cmp.Or(ctx.Err(), err)
 	}
 	packages = map[string]string{}
 	for dir := range strings.Lines(string(out)) {
@@ -197,7 +205,7 @@ func pythonFinds(ctx context.Context) (dirs []string, packages map[string]string
 			packages[name] = at
 		}
 	}
-	return dirs, packages
+	return dirs, packages, nil
 }
 
 // projectOf is the directory of the project around a path below root, and what its files say; "" where there is none.

@@ -293,6 +293,19 @@ func TestAnEggInfoCountsWhereTheCommandIsTyped(t *testing.T) {
 	}
 }
 
+func TestAPythonThatTellsNothingIsNoticed(t *testing.T) {
+	bin := t.TempDir()
+	t.Setenv("PATH", bin)
+	p := Suite{Root: tree(t, map[string]string{"pyproject.toml": "[project]\n", "src/a.py": ""}), Framework: "pytest", Paths: []string{"."}}
+	if got := p.Project(t.Context()); got.Unasked != nil {
+		t.Errorf("without one: %v", got.Unasked)
+	}
+	must.Do(t, os.Symlink("/bin/false", filepath.Join(bin, "python3")))
+	if got := p.Project(t.Context()); got.Unasked == nil || !slices.Equal(got.Sources, []string{"src"}) {
+		t.Errorf("%+v", got)
+	}
+}
+
 func TestANamedPipeIsNotWaitedFor(t *testing.T) {
 	t.Parallel()
 	dir := tree(t, map[string]string{"test_a.py": pytestFile})
