@@ -15,6 +15,11 @@ import (
 // importersLooked bounds the files of tests that are read for how they import the project.
 const importersLooked = 50
 
+// importOf is how a line that imports a module begins.
+const importOf = `^\s*(?:from |import (?:.*, )?)`
+
+var imported = regexp.MustCompile(importOf + `(\w+)`)
+
 // allModules stands for each of a directory.
 const allModules = "*"
 
@@ -52,14 +57,18 @@ func hasModule(dir, name string) bool {
 // importedAsPackage reports whether tests take a directory of the root for a package, as in `from src.redis import pool`.
 func (p *Suite) importedAsPackage(dir string) bool {
 	name := path.Base(dir)
-	imports, looked := regexp.MustCompile(`^\s*(from |import (.*, )?)`+regexp.QuoteMeta(name)+`\b`), 0
+	if hasModule(filepath.Join(p.Root, dir), name) {
+		return false
+	}
+	word, looked := regexp.QuoteMeta(name), 0
+	imports := regexp.MustCompile(importOf + word + `\b|patch\(["']` + word + `\.`)
 	for file := range p.files() {
 		if !p.speaks(file) || !ofTests.MatchString(file) {
 			continue
 		}
-		for line := range linesWith(head(filepath.Join(p.Root, file)), "from "+name, "import "+name, ", "+name) {
-			if imports.MatchString(line) {
-				return !hasModule(filepath.Join(p.Root, dir), name)
+		for line := range linesWith(head(filepath.Join(p.Root, file)), "import ", "patch(") {
+			if strings.Contains(line, name) && imports.MatchString(line) || path.Dir(file) == dir && strings.HasPrefix(line, "from .") {
+				return true
 			}
 		}
 		if looked++; looked == importersLooked {
@@ -67,4 +76,31 @@ func (p *Suite) importedAsPackage(dir string) bool {
 		}
 	}
 	return false
+}
+
+// importedFrom reports whether some file imports what a directory of the root holds by its bare name, and the root has no such thing.
+func (p *Suite) importedFrom(dir string) bool {
+	has := func(at, name string) bool { return isDir(filepath.Join(at, name)) || hasModule(at, name) }
+	for file := range p.files() {
+		if !p.speaks(file) {
+			continue
+		}
+		for line := range linesWith(head(filepath.Join(p.Root, file)), "import ") {
+			if name := group(imported, line); name != "" && has(filepath.Join(p.Root, dir), name) && !has(p.Root, name) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// ofOtherLanguage reports whether a directory has files, and none of Python: its directories would pass for empty packages.
+func ofOtherLanguage(dir string) bool {
+	n := 0
+	for file := range testFiles(dir, testFilesLooked) {
+		if n++; n > testFilesLooked/2 || slices.Contains([]string{".py", ".pyx", ".pyi", ".so"}, filepath.Ext(file)) {
+			return false
+		}
+	}
+	return n > 0
 }

@@ -18,8 +18,12 @@ func TestSourcesThatWouldHideAModuleAreSearchedLast(t *testing.T) {
 		"a copy is installed":     {"redis/__init__.py", "import redis", "SITE", "[src] []"},
 		"after what is installed": {"a.py redis.py", "import a", "SITE SRC", "[] [{src [redis] false}]"},
 		"tests that strayed":      {"a.py tests/__init__.py", "import a", "SITE SRC", "[src] []"},
-		"taken for a package":     {"redis.py", "from src.redis import pool", "SITE", "[] [{src [*] true}]"},
-		"among other imports":     {"redis.py", "import os, src.redis", "SITE", "[] [{src [*] true}]"},
+		"taken for a package":     {"redis.py", "from src.redis import pool", "SITE", "[] []"},
+		"among other imports":     {"redis.py", "import os, src.redis", "SITE", "[] []"},
+		"patched as one":          {"a.py", "@patch('src.a.b')", "SITE", "[] []"},
+		"taken both ways":         {"a.py redis.py", "import src.redis\nfrom a import b", "SITE", "[] [{src [*] true}]"},
+		"the root has that too":   {"test_a.py", "import src.test_a\nimport test_a", "SITE", "[] []"},
+		"of another language":     {"_fast/a.c", "import _fast", "SITE", "[] []"},
 		"a name that begins so":   {"redis.py", "import srcs", "SITE", "[src] []"},
 	} {
 		files := map[string]string{"pyproject.toml": "[project]\n", "test_a.py": c.test}

@@ -116,19 +116,16 @@ func (p *Suite) Project(ctx context.Context) Project {
 	for _, t := range p.Paths {
 		at, _, _ := strings.Cut(t, "::")
 		sources, _ := sourcesOf(p.Root, at)
-		for _, dir := range sources {
+		for i, dir := range sources {
 			if dir == p.Root || slices.Contains(seen, dir) {
 				continue
 			}
 			seen = append(seen, dir)
-			switch name, rel := builtElsewhere(dir, installed), p.sourceDir(dir); {
-			case name != "":
+			unnamed := i == len(sources)-1 && filepath.Base(dir) == "src"
+			if name, rel := builtElsewhere(dir, installed), p.sourceDir(dir); name != "" {
 				found.Built = append(found.Built, name)
-			case rel == "":
-			case p.importedAsPackage(rel):
-				found.Late = append(found.Late, Late{Dir: rel, Yields: []string{allModules}, Guessed: true})
-			default:
-				found.add(p.Root, Late{Dir: rel, Guessed: true}, standard) // a package that is installed may be a copy of this one
+			} else if rel != "" && (!unnamed || !ofOtherLanguage(dir)) {
+				p.guess(&found, rel, standard)
 			}
 		}
 	}
@@ -138,6 +135,17 @@ func (p *Suite) Project(ctx context.Context) Project {
 	others := slices.DeleteFunc(slices.Clone(seen), func(dir string) bool { return ofPython.MatchString(dir) || isSource(p.Root, dir) })
 	found.Packages, found.Python = slices.Concat(installed, others), versionOf(seen)
 	return found
+}
+
+// guess adds a directory that Python does not search here, unless the project does without. It yields to the standard library alone:
+// a package that is installed may be a copy of one of its own.
+func (p *Suite) guess(to *Project, dir string, standard []string) {
+	switch {
+	case !p.importedAsPackage(dir):
+		to.add(p.Root, Late{Dir: dir, Guessed: true}, standard)
+	case len(to.Installed.Distributions) > 0 || p.importedFrom(dir):
+		to.Late = append(to.Late, Late{Dir: dir, Yields: []string{allModules}, Guessed: true})
+	}
 }
 
 // sourceDir is a directory or archive as seen from the root; "" where it is not there, not of the project, or fits no PYTHONPATH.
@@ -248,8 +256,8 @@ func sourcesOf(root, below string) (dirs []string, found bool) {
 	dirs = append(named(dir, texts, sourceSigns...), slices.DeleteFunc(named(dir, texts, looseSigns...), func(at string) bool {
 		return isFile(filepath.Join(at, "__init__.py")) && filepath.Base(at) != "src" // that one has it by mistake
 	})...)
-	if !holds(filepath.Join(dir, "src", "__init__.py"), "") {
-		dirs = append(dirs, filepath.Join(dir, "src")) // where all tools look that are not told otherwise
+	if src := filepath.Join(dir, "src"); !holds(filepath.Join(src, "__init__.py"), "") {
+		dirs = append(dirs, src) // where all tools look that are not told otherwise
 	}
 	return dirs, true
 }
