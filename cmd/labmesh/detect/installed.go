@@ -78,6 +78,32 @@ func renamedIn(root string, known map[string]string) map[string]string {
 	return packages
 }
 
+// withParents adds to a path the directories that hold the packages which finders know by their own names. A finder shows nothing else
+// of such a directory. Where something there would hide a directory of root or of here, as one tests/ another, its packages are
+// linked instead: by name, as seen from root.
+func withParents(path []string, known map[string]string, root, here string) (more []string, linked map[string]string) {
+	more, linked = slices.Clone(path), map[string]string{}
+	for _, name := range slices.Sorted(maps.Keys(known)) {
+		dir, parent := known[name], filepath.Dir(known[name])
+		if filepath.Base(dir) != name || slices.Contains(more, parent) {
+			continue
+		}
+		entries, _ := os.ReadDir(parent) // it need not be there
+		hides := slices.ContainsFunc(entries, func(e os.DirEntry) bool {
+			other := strings.TrimSuffix(e.Name(), ".py")
+			return known[other] == "" && hasModule(parent, other) && slices.ContainsFunc([]string{root, here}, func(at string) bool {
+				return isDir(filepath.Join(at, other)) && !hasModule(at, other)
+			})
+		})
+		if rel, err := filepath.Rel(root, dir); hides && err == nil && filepath.IsLocal(rel) && isDir(dir) {
+			linked[name] = filepath.ToSlash(rel)
+		} else {
+			more = append(more, parent)
+		}
+	}
+	return more, linked
+}
+
 // cameFrom is the directory that a distribution was installed from, by what PEP 610 has recorded; "" unless workers have it on their path.
 func cameFrom(info, root string, tests []string) string {
 	var origin struct {

@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strconv"
 	"testing"
 )
@@ -51,6 +52,28 @@ func TestPackagesThatAreCalledOtherwiseThanTheirDirectories(t *testing.T) {
 		known[name] = filepath.Join(root, dir)
 	}
 	if got := renamedIn(root, known); !maps.Equal(got, map[string]string{"mine": "lib", "ns.part": "ns/part", "whole": "."}) {
+		t.Error(got)
+	}
+}
+
+// TestAFinderShowsNothingBesideItsPackages: the tests/ of one project in a repository would hide those of another.
+func TestAFinderShowsNothingBesideItsPackages(t *testing.T) {
+	t.Parallel()
+	root := tree(t, map[string]string{"one/a/__init__.py": "", "one/tests/__init__.py": "", "two/b/__init__.py": "", "two/c.py": "", "lib/__init__.py": "", "here/tests/helpers.py": ""})
+	known := map[string]string{"a": root + "/one/a", "b": root + "/two/b", "c": root + "/two/c", "renamed": root + "/lib"}
+	path, linked := withParents([]string{"/usr"}, known, root, root+"/here")
+	if !slices.Equal(path, []string{"/usr", root + "/two"}) || !maps.Equal(linked, map[string]string{"a": "one/a"}) {
+		t.Error(path, linked)
+	}
+}
+
+// TestAProjectBelowTheRootIsFoundWhereACopyIsInstalled: a worker would test the version that it has.
+func TestAProjectBelowTheRootIsFoundWhereACopyIsInstalled(t *testing.T) {
+	root := tree(t, map[string]string{"sub/pyproject.toml": "[project]\n", "sub/a/__init__.py": "", "sub/tests/test_a.py": ""})
+	t.Setenv("PYTHONPATH", tree(t, map[string]string{"site-packages/a/__init__.py": "", "site-packages/a-1.dist-info/METADATA": "Name: a\nVersion: 1\n",
+		"site-packages/a-1.dist-info/direct_url.json": `{"url": "file://` + root + `/sub"}`})+"/site-packages")
+	p := Suite{Root: root, Framework: "pytest", Paths: []string{"sub/tests"}}
+	if got := p.Project(t.Context()).Sources; !slices.Equal(got, []string{"sub"}) {
 		t.Error(got)
 	}
 }

@@ -21,7 +21,7 @@ func TestSourcesThatWouldHideAModuleAreSearchedLast(t *testing.T) {
 		"taken for a package":     {"redis.py", "from src.redis import pool", "SITE", "[] []"},
 		"among other imports":     {"redis.py", "import os, src.redis", "SITE", "[] []"},
 		"patched as one":          {"a.py", "@patch('src.a.b')", "SITE", "[] []"},
-		"taken both ways":         {"a.py redis.py", "import src.redis\nfrom a import b", "SITE", "[] [{src [*] true}]"},
+		"taken both ways":         {"a/b.py redis.py", "import src.redis\nfrom a import b", "SITE", "[] [{src [redis] true}]"},
 		"the root has that too":   {"test_a.py", "import src.test_a\nimport test_a", "SITE", "[] []"},
 		"of another language":     {"_fast/a.c", "import _fast", "SITE", "[] []"},
 		"a name that begins so":   {"redis.py", "import srcs", "SITE", "[src] []"},

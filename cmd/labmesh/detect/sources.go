@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io/fs"
+	"maps"
 	"os"
 	osexec "os/exec"
 	"path"
@@ -14,7 +14,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/labmesh/labmesh/content/pack"
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
 
@@ -43,29 +42,15 @@ var looseSigns = []*regexp.Regexp{
 	regexp.MustCompile(`(?m)^\s*sources\s*=\s*\[\s*["']([^"']+)["']`),
 }
 
-// versionFile is how setuptools-scm, hatch-vcs and pdm are told where to write the version. No other ignored file is to be sent by it.
-var versionFile = regexp.MustCompile(`\b(?:write_to|version[-_]file)["']?\s*[:=]\s*["']((?:[^"'\n]*/)?_*(?:scm_)?(?:version|about)_*\.py)["']`)
-
-// writesVersion is such a setting whose path is computed, or has the name of the project in its last part.
-var writesVersion = regexp.MustCompile(`\b(?:write_to|version[-_]file)["']?\s*[:=]\s*(?:[^"'\s]|["'][^"'\n]*version\.py["'])`)
-
-// compiled is how extension modules are called, and the catalogs of gettext. A Python passes over modules that were made for another.
-var compiled = []string{"*.cpython-*.so", "*.pypy*.so", "*.abi3.so", "LC_MESSAGES/*.mo"}
-
-// failedExamples is where Hypothesis keeps the examples with which tests have failed. It tries them first; without them it may find none.
-const failedExamples = ".hypothesis"
-
 // packaged is in the files of a project that can be installed.
 var packaged = regexp.MustCompile(`(?m)^\[(project|build-system|tool\.poetry|tool\.flit\.metadata|metadata|options)\]|setup\(`)
 
-// editable prints what an interpreter finds packages in: entries of its path, and those that finders of editable installs know.
-// Of these it also prints each package, as name=directory.
-const editable = `import os, sys
+// editable prints the path of an interpreter, and as name=directory the packages that finders of editable installs know.
+const editable = `import sys
 print(*sys.path, sep="\n")
 for f in sys.meta_path:
     known = getattr(sys.modules.get(getattr(f, "__module__", "")), "MAPPING", None)
     if isinstance(known, dict):
-        print(*(os.path.dirname(at) for name, at in known.items() if os.path.basename(at) == name), sep="\n")
         print(*("%s=%s" % package for package in known.items()), sep="\n")
 `
 
@@ -100,6 +85,8 @@ func (p *Suite) Project(ctx context.Context) Project {
 	if !errors.Is(err, osexec.ErrNotFound) {
 		found.Unasked = err
 	}
+	here, _ := os.Getwd() // `python -m pytest` looks there too; without it nothing is found
+	seen, linked := withParents(seen, packages, p.Root, here)
 	var standard, installed []string
 	for _, dir := range seen {
 		if rel := p.sourceDir(dir); rel != "" {
@@ -111,23 +98,12 @@ func (p *Suite) Project(ctx context.Context) Project {
 			standard = append(standard, dir)
 		}
 	}
-	here, _ := os.Getwd() // `python -m pytest` looks there too; without it nothing is found
 	found.Installed = Installed{installedFrom(p.Root, p.Paths, append(slices.Clone(seen), here)), renamedIn(p.Root, packages)}
+	maps.Copy(found.Installed.Packages, linked)
+	g := guesser{p, &found, seen, standard, installed}
 	for _, t := range p.Paths {
 		at, _, _ := strings.Cut(t, "::")
-		sources, _ := sourcesOf(p.Root, at)
-		for i, dir := range sources {
-			if dir == p.Root || slices.Contains(seen, dir) {
-				continue
-			}
-			seen = append(seen, dir)
-			unnamed := i == len(sources)-1 && filepath.Base(dir) == "src"
-			if name, rel := builtElsewhere(dir, installed), p.sourceDir(dir); name != "" {
-				found.Built = append(found.Built, name)
-			} else if rel != "" && (!unnamed || !ofOtherLanguage(dir)) {
-				p.guess(&found, rel, standard)
-			}
-		}
+		g.around(at)
 	}
 	if len(found.Built) > 0 {
 		found.Installed = Installed{}
@@ -137,17 +113,6 @@ func (p *Suite) Project(ctx context.Context) Project {
 	return found
 }
 
-// guess adds a directory that Python does not search here, unless the project does without. It yields to the standard library alone:
-// a package that is installed may be a copy of one of its own.
-func (p *Suite) guess(to *Project, dir string, standard []string) {
-	switch {
-	case !p.importedAsPackage(dir):
-		to.add(p.Root, Late{Dir: dir, Guessed: true}, standard)
-	case len(to.Installed.Distributions) > 0 || p.importedFrom(dir):
-		to.Late = append(to.Late, Late{Dir: dir, Yields: []string{allModules}, Guessed: true})
-	}
-}
-
 // sourceDir is a directory or archive as seen from the root; "" where it is not there, not of the project, or fits no PYTHONPATH.
 func (p *Suite) sourceDir(dir string) string {
 	rel, err := filepath.Rel(p.Root, dir)
@@ -155,44 +120,6 @@ func (p *Suite) sourceDir(dir string) string {
 		return ""
 	}
 	return rel
-}
-
-// add takes a directory of sources, which Python searches after some others.
-func (p *Project) add(root string, at Late, before []string) {
-	if slices.Contains(p.Sources, at.Dir) || slices.ContainsFunc(p.Late, func(l Late) bool { return l.Dir == at.Dir }) {
-		return
-	}
-	if at.Yields = alsoIn(filepath.Join(root, at.Dir), before); len(at.Yields) > 0 {
-		p.Late = append(p.Late, at)
-	} else {
-		p.Sources = append(p.Sources, at.Dir)
-	}
-}
-
-// builtElsewhere is a package of dir that has compiled modules where it is installed, and none in dir; "" where there is none.
-func builtElsewhere(dir string, installed []string) string {
-	entries, _ := os.ReadDir(dir) // it need not be there
-	for _, e := range entries {
-		source := filepath.Join(dir, e.Name())
-		if _, err := os.Stat(filepath.Join(source, "__init__.py")); err != nil {
-			continue
-		}
-		if slices.ContainsFunc(installed, func(site string) bool { return hasCompiled(filepath.Join(site, e.Name())) }) && !hasCompiled(source) {
-			return e.Name()
-		}
-	}
-	return ""
-}
-
-// hasCompiled reports whether there is an extension module in or below dir.
-func hasCompiled(dir string) (found bool) {
-	_ = filepath.WalkDir(dir, func(name string, _ fs.DirEntry, _ error) error { // what cannot be read has none
-		if found = filepath.Ext(name) == ".so"; found {
-			return fs.SkipAll
-		}
-		return nil
-	})
-	return found
 }
 
 // pythonFinds are the directories in which the interpreter here finds packages, and those of packages that it knows by name.
@@ -260,30 +187,4 @@ func sourcesOf(root, below string) (dirs []string, found bool) {
 		dirs = append(dirs, src) // where all tools look that are not told otherwise
 	}
 	return dirs, true
-}
-
-// takeBuilt has go along what an installation or a run has put among the sources of the project around a path. Most packages cannot be
-// imported without their version. Many do without a word what a compiled module would have done, and its tests skip themselves.
-func (p *Suite) takeBuilt(below string) {
-	dir, texts := projectOf(p.Root, below)
-	take := func(file, more string) {
-		rel, err := filepath.Rel(p.Root, file)
-		if pattern := path.Join(pack.Literal(filepath.ToSlash(rel)), more); err == nil && filepath.IsLocal(rel) && !slices.Contains(p.Built, pattern) {
-			p.Built = append(p.Built, pattern)
-		}
-	}
-	versions := named(dir, texts, versionFile)
-	for _, file := range versions {
-		take(file, "")
-	}
-	if len(versions) == 0 && slices.ContainsFunc(texts, writesVersion.Match) {
-		take(dir, "**/*version.py")
-	}
-	if here, err := os.Getwd(); err == nil && isDir(failedExamples) {
-		take(filepath.Join(here, failedExamples), "")
-		take(filepath.Join(here, failedExamples), "**") // it has a .gitignore of its own
-	}
-	for _, name := range compiled {
-		take(cmp.Or(dir, p.Root), "**/"+name)
-	}
 }

@@ -157,21 +157,17 @@ def rename(name: str, directory: str, site: str) -> None:
 
 
 def put_last(directory: str, yields: "list[str]", links: str) -> None:
-    """Has Python look for some modules of a directory last, or for all with a *. Programs that it starts get links to the others,
-    and to those that hide nothing here."""
+    """Has Python look for some modules of a directory last. Programs that it starts get links to the others, and to those that
+    hide nothing here."""
     if not os.path.isdir(directory):  # it may be ignored
         return
-
-    def first(name: str) -> bool:
-        return name not in yields and "*" not in yields
-
     os.makedirs(links, exist_ok=True)
     for file in os.listdir(directory):
         name = file.partition(".")[0]
-        if name and (first(name) or not getattr(PathFinder.find_spec(name), "has_location", False)):
+        if name and (name not in yields or not getattr(PathFinder.find_spec(name), "has_location", False)):
             with contextlib.suppress(FileExistsError):  # an interpreter before has made it
                 os.symlink(os.path.join(directory, file), os.path.join(links, file))
-    divert(links, lambda name, _: PathFinder.find_spec(name, [directory]) if first(name) else None)
+    divert(links, lambda name, _: None if name in yields else PathFinder.find_spec(name, [directory]))
     sys.path.insert(1, links)
     sys.path.append(directory)
     put_first("PYTHONPATH", links)
