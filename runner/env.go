@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"encoding/json"
 	"hash/fnv"
 	"os"
 	"os/user"
@@ -132,7 +133,11 @@ func environment(base []string, a worker.Attempt, more []string, over map[string
 		case name == PeersVariable && a.Task.Group == nil:
 			continue
 		case name == "PYTHONPATH":
-			value = pythonPath(value, a.Work(), base)
+			early := withoutLate(value, a.Task.Spec.Env[lateVariable])
+			if early == "" && value != "" {
+				continue
+			}
+			value = pythonPath(early, a.Work(), base)
 		}
 		set(name + "=" + value)
 	}
@@ -167,6 +172,20 @@ func groupPort(group labmesh.TaskID, attempt int) int {
 	h := fnv.New32a()
 	_, _ = h.Write([]byte(string(group) + "#" + strconv.Itoa(attempt))) // it never fails
 	return groupPortMin + int(h.Sum32()%groupPorts)
+}
+
+// lateVariable lists directories that the interpreter of a suite puts on its path by itself. Older workers have them by PYTHONPATH.
+const lateVariable = "MESH_TEST_LATE"
+
+// withoutLate is a PYTHONPATH without these.
+func withoutLate(path, late string) string {
+	var all []struct{ Dir string }
+	_ = json.Unmarshal([]byte(late), &all) // most tasks have none
+	list := strings.Split(path, string(filepath.ListSeparator))
+	for _, one := range all {
+		list = slices.DeleteFunc(list, func(dir string) bool { return dir == one.Dir })
+	}
+	return strings.Join(list, string(filepath.ListSeparator))
 }
 
 // pythonPath is a PYTHONPATH that a task asks for: what is relative in it is below the work directory, wherever a program

@@ -83,7 +83,7 @@ func TestLateSourcesHideNoModule(t *testing.T) {
 	}
 	for _, f := range []suite.Framework{suite.Pytest, suite.Unittest} {
 		a := b.attempt(t, tree, suite.Config{Framework: f, Paths: ids("test_a.py"), Share: &suite.Share{Parts: 1}})
-		a.Task.Spec.Env = map[string]string{"PYTHONPATH": site, "MESH_TEST_LATE": `[{"dir": "src", "yields": ["calendar", "theirs", "types"], "guessed": true}, {"dir": "ignored", "yields": ["a"]}]`}
+		a.Task.Spec.Env = map[string]string{"PYTHONPATH": "src:" + site, "MESH_TEST_LATE": `[{"dir": "src", "yields": ["calendar", "theirs", "types"], "guessed": true}, {"dir": "ignored", "yields": ["a"]}]`}
 		if c := b.run(t, a); c.result.Passed != 3 {
 			t.Errorf("%s:\n%s%+v", f, c.verdicts(), c.cases)
 		}

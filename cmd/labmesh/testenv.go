@@ -24,7 +24,7 @@ const addedOptions = "PYTEST_ADDOPTS"
 // testDir says where tests of Python begin, from the root of what is sent. It is no field of a chunk: older workers would refuse that.
 const testDir = "MESH_TEST_DIR"
 
-// testLate has the directories that Python is to search last, as JSON.
+// testLate has the directories that Python is to search last, as JSON. Workers that know it take them out of PYTHONPATH.
 const testLate = "MESH_TEST_LATE"
 
 // testInstalled has what is installed of the project, as JSON of at most installedBytesMax: each task of the suite carries it.
@@ -137,14 +137,17 @@ func stackThere(task *labmesh.Spec) {
 
 // findThere has the tasks of a suite find the packages of its project. It says so.
 func findThere(task *labmesh.Spec, project *detect.Project) (said string) {
-	if len(project.Sources) > 0 {
-		setUnlessGiven(task, "PYTHONPATH", strings.Join(project.Sources, string(filepath.ListSeparator)))
-		said = ", with PYTHONPATH=" + printable(task.Env["PYTHONPATH"])
+	dirs, joint := slices.Clone(project.Sources), string(filepath.ListSeparator)
+	if len(dirs) > 0 {
+		said = ", with PYTHONPATH=" + printable(strings.Join(dirs, joint))
 	}
 	for _, late := range project.Late {
-		if late.Dir != "." { // where tests begin is first all the same
+		if dirs = append(dirs, late.Dir); late.Dir != "." { // where tests begin is first all the same
 			said += ", with " + printable(late.Dir) + " last on the path"
 		}
+	}
+	if len(dirs) > 0 {
+		setUnlessGiven(task, "PYTHONPATH", strings.Join(dirs, joint))
 	}
 	if len(project.Late) > 0 {
 		text, _ := json.Marshal(project.Late) // they are strings

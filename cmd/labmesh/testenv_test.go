@@ -120,6 +120,17 @@ func TestGoflagsChooseTestsToo(t *testing.T) {
 	}
 }
 
+// TestOlderWorkersFindLateSourcesToo, by the variable that they know.
+func TestOlderWorkersFindLateSourcesToo(t *testing.T) {
+	t.Parallel()
+	var task labmesh.Spec
+	said := findThere(&task, &detect.Project{Sources: []string{"lib"}, Late: []detect.Late{{Dir: "src", Yields: []string{"types"}}}})
+	want := map[string]string{"PYTHONPATH": "lib:src", testLate: `[{"dir":"src","yields":["types"]}]`}
+	if !maps.Equal(task.Env, want) || said != ", with PYTHONPATH=lib, with src last on the path" {
+		t.Errorf("%q, %q", task.Env, said)
+	}
+}
+
 func TestTheInstallationGoesAlongWhereItFits(t *testing.T) {
 	t.Parallel()
 	renamed := detect.Installed{Packages: map[string]string{"a": "lib"}}
