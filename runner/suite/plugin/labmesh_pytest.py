@@ -629,19 +629,19 @@ def main():
     from labmesh_compiled import keep_compiled, keep_rewritten
     from labmesh_exit import leave
     from labmesh_installed import install
-    from labmesh_start import library_first
+    from labmesh_start import give_way
     from labmesh_times import Stopwatch
 
     plan = helpers.load_plan()
     events = helpers.Events(plan["events"])
     sys.path.remove(HERE)
     helpers.enter()
-    with library_first():
-        install(plan)
-        keep_compiled(plan["compiled"])
-        events.write("python", minor=sys.version_info.minor)
-        events.write("modules", modules=machine.modules(helpers.here))
-        import pytest
+    give_way()
+    install(plan)
+    keep_compiled(plan["compiled"])
+    events.write("python", minor=sys.version_info.minor)
+    events.write("modules", modules=machine.modules(helpers.here))
+    import pytest
 
     bound_capture()
     keep_rewritten(plan["compiled"])

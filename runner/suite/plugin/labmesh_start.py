@@ -1,11 +1,11 @@
 """Keeps the directory in which tests begin from hiding modules where `python -m pytest` would break, and `pytest` does not."""
-import contextlib
 import os
 import sys
-from collections.abc import Iterator
 from importlib.machinery import PathFinder
 
 from labmesh_events import here, start, unlisted
+
+IMPORTED = 42  # an exit code that no script has by chance
 
 
 def hides(library: "list[str]") -> bool:
@@ -21,22 +21,29 @@ def has(*names: str) -> bool:
     return any(os.path.exists(os.path.join(start, name)) for name in names)
 
 
-@contextlib.contextmanager
-def library_first() -> "Iterator[None]":
-    """Has the standard library come first for a while. In a package, such as tests/ with a tests/http/, it stays so.
-    Within a project that also holds for what is installed; at its top that may be another version of it.
-    PYTHONSAFEPATH has all come first."""
+def breaks_pytest() -> bool:
+    """Whether pytest cannot be imported with the path as it is. A child tries: a module that fails may leave anything behind."""
+    child = os.fork()
+    if child == 0:
+        try:
+            null = os.open(os.devnull, os.O_RDWR)
+            for stream in range(3):
+                os.dup2(null, stream)
+            __import__("pytest")
+            os._exit(IMPORTED)
+        finally:
+            os._exit(1)
+    return os.waitpid(child, 0)[1] >> 8 != IMPORTED
+
+
+def give_way() -> None:
+    """Has the standard library come before that directory where it breaks pytest, or is a package, as tests/ with a tests/http/.
+    Within a project what is installed does too; at its top that may be another version of it. PYTHONSAFEPATH has all come first."""
     package, top = has("__init__.py"), os.path.dirname(os.__file__)
-    within = package and start != here and not has("pyproject.toml", "setup.py", "setup.cfg")
+    within = package and start != here and os.path.basename(start) != "src" and not has("pyproject.toml", "setup.py", "setup.cfg")
     library = [at for at in sys.path if at == top or os.path.basename(at) == "lib-dynload" or within and at.endswith("-packages")]
-    safe = os.environ.get("PYTHONSAFEPATH")
-    yields = not safe and library and hides(library)
-    if safe:
+    if os.environ.get("PYTHONSAFEPATH"):
         sys.path.append(unlisted(sys.path.pop(0)))
-    elif yields:
+    elif library and hides(library) and (package or breaks_pytest()):
         sys.path.remove(start)
         sys.path.insert(sys.path.index(library[-1]) + 1, start)
-    yield
-    if yields and not package:
-        sys.path.remove(start)
-        sys.path.insert(0, start)
