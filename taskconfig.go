@@ -77,6 +77,10 @@ const RootVariable = "MESH_TEST_ROOT"
 // VisibleVariable, in the env of a task with a [RootVariable], asks for a copy whose path has no hidden directory, unless it is empty.
 const VisibleVariable = "MESH_TEST_VISIBLE"
 
+// LateVariable lists, as JSON, directories that the interpreter of a suite puts last on its path. They are also in the PYTHONPATH
+// of the task, for older workers; others take them out.
+const LateVariable = "MESH_TEST_LATE"
+
 // HomeVariable, in the env of a chunk, is the path that its bundle has where the suite was submitted.
 const HomeVariable = "MESH_TEST_HOME"
 

@@ -133,7 +133,7 @@ func environment(base []string, a worker.Attempt, more []string, over map[string
 		case name == PeersVariable && a.Task.Group == nil:
 			continue
 		case name == "PYTHONPATH":
-			early := withoutLate(value, a.Task.Spec.Env[lateVariable])
+			early := withoutLate(value, a.Task.Spec.Env[labmesh.LateVariable])
 			if early == "" && value != "" {
 				continue
 			}
@@ -174,10 +174,7 @@ func groupPort(group labmesh.TaskID, attempt int) int {
 	return groupPortMin + int(h.Sum32()%groupPorts)
 }
 
-// lateVariable lists directories that the interpreter of a suite puts on its path by itself. Older workers have them by PYTHONPATH.
-const lateVariable = "MESH_TEST_LATE"
-
-// withoutLate is a PYTHONPATH without these.
+// withoutLate is a PYTHONPATH without the directories of [labmesh.LateVariable].
 func withoutLate(path, late string) string {
 	var all []struct{ Dir string }
 	_ = json.Unmarshal([]byte(late), &all) // most tasks have none

@@ -236,6 +236,7 @@ const (
 	KeyMade             = now.KeyMade
 	KeyRevoked          = now.KeyRevoked
 	KeysMax             = now.KeysMax
+	LateVariable        = now.LateVariable
 	LevelRaised         = now.LevelRaised
 	LightConfigMax      = now.LightConfigMax
 	MemberBanned        = now.MemberBanned

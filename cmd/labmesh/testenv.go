@@ -24,9 +24,6 @@ const addedOptions = "PYTEST_ADDOPTS"
 // testDir says where tests of Python begin, from the root of what is sent. It is no field of a chunk: older workers would refuse that.
 const testDir = "MESH_TEST_DIR"
 
-// testLate has the directories that Python is to search last, as JSON. Workers that know it take them out of PYTHONPATH.
-const testLate = "MESH_TEST_LATE"
-
 // testInstalled has what is installed of the project, as JSON of at most installedBytesMax: each task of the suite carries it.
 const (
 	testInstalled     = "MESH_TEST_INSTALLED"
@@ -151,7 +148,7 @@ func findThere(task *labmesh.Spec, project *detect.Project) (said string) {
 	}
 	if len(project.Late) > 0 {
 		text, _ := json.Marshal(project.Late) // they are strings
-		setUnlessGiven(task, testLate, string(text))
+		setUnlessGiven(task, labmesh.LateVariable, string(text))
 	}
 	return said
 }

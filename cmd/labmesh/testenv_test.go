@@ -125,7 +125,7 @@ func TestOlderWorkersFindLateSourcesToo(t *testing.T) {
 	t.Parallel()
 	var task labmesh.Spec
 	said := findThere(&task, &detect.Project{Sources: []string{"lib"}, Late: []detect.Late{{Dir: "src", Yields: []string{"types"}}}})
-	want := map[string]string{"PYTHONPATH": "lib:src", testLate: `[{"dir":"src","yields":["types"]}]`}
+	want := map[string]string{"PYTHONPATH": "lib:src", labmesh.LateVariable: `[{"dir":"src","yields":["types"]}]`}
 	if !maps.Equal(task.Env, want) || said != ", with PYTHONPATH=lib, with src last on the path" {
 		t.Errorf("%q, %q", task.Env, said)
 	}

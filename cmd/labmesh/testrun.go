@@ -98,7 +98,7 @@ func (r *testRun) settle(ctx context.Context, cfg *suiterun.Config, project *det
 	nameThere(&cfg.Task, p.Root)
 	installThere(a, &cfg.Task, project.Installed)
 	if project.Unasked != nil {
-		a.note("labmesh: python3 here has not said where it finds packages (%v): workers go by the files of the project alone; --env PYTHONPATH=DIRS names more", project.Unasked)
+		a.note("labmesh: python3 here has not said where it finds packages (%v): workers go by the files of the project alone; --env PYTHONPATH=DIRS names all directories", project.Unasked)
 	}
 	for _, name := range project.Built {
 		a.note("labmesh: %s is installed here with compiled modules, so each worker tests what it has installed; --env PYTHONPATH=DIR takes the sources", printable(name))

@@ -183,8 +183,8 @@ func sourcesOf(root, below string) (dirs []string, found bool) {
 	dirs = append(named(dir, texts, sourceSigns...), slices.DeleteFunc(named(dir, texts, looseSigns...), func(at string) bool {
 		return isFile(filepath.Join(at, "__init__.py")) && filepath.Base(at) != "src" // that one has it by mistake
 	})...)
-	if src := filepath.Join(dir, "src"); !holds(filepath.Join(src, "__init__.py"), "") {
-		dirs = append(dirs, src) // where all tools look that are not told otherwise
+	if !holds(filepath.Join(dir, "src", "__init__.py"), "") {
+		dirs = append(dirs, filepath.Join(dir, "src")) // where all tools look that are not told otherwise
 	}
 	return dirs, true
 }
