@@ -51,9 +51,10 @@ func TestWhereTestsBeginHidesNothingFromPytest(t *testing.T) {
 	needPytest(t)
 	const broken, own = "1/0", "OWN = 1"
 	for name, tree := range map[string]map[string]string{
-		"a package":         {"a/__init__.py": "", "a/logging.py": broken, "a/ftplib.py": broken, "a/pluggy.py": broken, "a/beside.py": "", "a/tests/test_a.py": "import beside, ftplib\ndef test_a(): pass"},
-		"a script":          {"a/random.py": broken, "a/tests/test_a.py": "import random\ndef test_a(): pass"},
-		"a module of yours": {"a/calendar.py": own, "a/tests/test_a.py": "from calendar import OWN\ndef test_a(): pass"},
+		"a package":           {"a/__init__.py": "", "a/logging.py": broken, "a/ftplib.py": broken, "a/pluggy.py": broken, "a/beside.py": "", "a/tests/test_a.py": "import beside, ftplib\ndef test_a(): pass"},
+		"a script":            {"a/random.py": broken, "a/tests/test_a.py": "import random\ndef test_a(): pass"},
+		"a stray __init__.py": {"a/__init__.py": "", "a/setup.py": "", "a/ftplib.py": own, "a/tests/test_a.py": "from ftplib import OWN\ndef test_a(): pass"},
+		"a module of yours":   {"a/calendar.py": own, "a/tests/test_a.py": "from calendar import OWN\ndef test_a(): pass"},
 	} {
 		c := runIn(t, "a", tree, suite.Config{Framework: suite.Pytest, Paths: ids("a/tests"), Share: &suite.Share{Parts: 1}})
 		if c.verdicts() != "a/tests/test_a.py::test_a passed\n" {

@@ -37,13 +37,13 @@ def breaks_pytest() -> bool:
 
 
 def give_way() -> None:
-    """Has the standard library come before that directory where it breaks pytest, or is a package, as tests/ with a tests/http/.
-    Within a project what is installed does too; at its top that may be another version of it. PYTHONSAFEPATH has all come first."""
-    package, top = has("__init__.py"), os.path.dirname(os.__file__)
-    within = package and start != here and os.path.basename(start) != "src" and not has("pyproject.toml", "setup.py", "setup.cfg")
+    """Has the standard library come before that directory where it breaks pytest. Before a package within a project, as tests/ with a
+    tests/http/, what is installed comes too. PYTHONSAFEPATH has all come first."""
+    top = os.path.dirname(os.__file__)
+    within = has("__init__.py") and start != here and os.path.basename(start) != "src" and not has("pyproject.toml", "setup.py", "setup.cfg")
     library = [at for at in sys.path if at == top or os.path.basename(at) == "lib-dynload" or within and at.endswith("-packages")]
     if os.environ.get("PYTHONSAFEPATH"):
         sys.path.append(unlisted(sys.path.pop(0)))
-    elif library and hides(library) and (package or breaks_pytest()):
+    elif library and hides(library) and (within or breaks_pytest()):
         sys.path.remove(start)
         sys.path.insert(sys.path.index(library[-1]) + 1, start)
