@@ -2,6 +2,7 @@ package pack
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -152,15 +153,15 @@ func (g gitCommand) output(ctx context.Context, in string, args ...string) (stri
 	cmd := exec.CommandContext(ctx, "git", slices.Concat(g.args, []string{"-c", "core.fsmonitor=false", "-c", "core.precomposeUnicode=false"}, args)...)
 	cmd.Dir, cmd.Stdin = g.top, strings.NewReader(in)
 	cmd.Env = slices.Concat(gitEnv(), g.env, []string{"GIT_OPTIONAL_LOCKS=0", "GIT_NO_LAZY_FETCH=1", "LC_ALL=C"})
-	var out, said limited
+	out, said := limited{most: gitOutputMax}, limited{most: gitOutputMax}
 	cmd.Stdout, cmd.Stderr = &out, &said
 	if err := cmd.Run(); err != nil {
-		if text := strings.Join(strings.Fields(said.String()), " "); text != "" {
+		if text := strings.Join(strings.Fields(said.text.String()), " "); text != "" {
 			err = errors.New(text[:min(len(text), gitWordsMax)])
 		}
-		return "", fmt.Errorf("git: %w", err)
+		return "", fmt.Errorf("git: %w", cmp.Or(out.full, err))
 	}
-	return out.String(), nil
+	return out.text.String(), nil
 }
 
 // borrow has git read the index of a work tree whose configuration it does not
@@ -245,14 +246,19 @@ func isFile(p string) bool {
 	return err == nil && info.Mode().IsRegular()
 }
 
-// limited is a buffer that takes no more than gitOutputMax.
-type limited struct{ bytes.Buffer }
+// limited takes no more than so many bytes. It embeds no buffer: io.Copy would use the ReadFrom of that.
+type limited struct {
+	text strings.Builder
+	most int
+	full error // once it has refused some
+}
 
 func (l *limited) Write(p []byte) (int, error) {
-	if l.Len()+len(p) > gitOutputMax {
-		return 0, fmt.Errorf("more than %d bytes", gitOutputMax)
+	if l.text.Len()+len(p) > l.most {
+		l.full = fmt.Errorf("it prints more than %d bytes", l.most)
+		return 0, l.full
 	}
-	return l.Buffer.Write(p)
+	return l.text.Write(p)
 }
 
 // workTree is the top of the git work tree that dir is in, or "".

@@ -79,7 +79,7 @@ func (f *Finder) probe(ctx context.Context, c candidate) (said bench.Event, why 
 	cmd.Stdin = strings.NewReader(fmt.Sprintf("{\"v\":%d}", bench.Protocol))
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = out, words, pipesMax
 	err := runGroup(cmd, f.cfg.As)
-	if said, ok := answerIn(out.Bytes()); ok {
+	if said, ok := answerIn(out.kept); ok {
 		return said, "", false
 	}
 	var exit *exec.ExitError
@@ -137,12 +137,12 @@ func answerIn(printed []byte) (bench.Event, bool) {
 
 // head keeps the first bytes of what is written.
 type head struct {
-	bytes.Buffer
+	kept []byte
 	most int
 }
 
 func (h *head) Write(p []byte) (int, error) {
-	h.Buffer.Write(p[:min(len(p), h.most-h.Len())])
+	h.kept = append(h.kept, p[:min(len(p), h.most-len(h.kept))]...)
 	return len(p), nil
 }
 

@@ -65,6 +65,7 @@ func TestAnInterpreterThatDoesNotWorkHasAReason(t *testing.T) {
 		"one that hangs":     {"sleep 100 & sleep 100", "torch did not answer in 2s"},
 		"one that crashes":   {"kill -SEGV $$", "segmentation fault"},
 		"garbage":            {`echo '{"v":1'; echo not json; head -c 3000000 /dev/urandom`, "no answer"},
+		"too much before it": {"head -c 3000000 /dev/zero; echo; " + has("torch", "2.0.0", "/", "cpu"), "no answer"},
 		"another protocol":   {`echo '{"v":9,"event":"hello","devices":[{"class":"cpu"}]}'`, "no answer"},
 		"no devices":         {`echo '{"v":1,"event":"hello"}'`, "no answer"},
 		"an error":           {"echo first >&2; echo 'ImportError: libcudart.so.11' >&2; exit 3", "exit code 3 and no answer: ImportError: libcudart.so.11"},
