@@ -24,11 +24,11 @@ const (
 // documents are the extensions of files that are no programs, and in which pytest or its plugins find tests.
 var documents = strings.Fields(".rst .md .txt .ipynb .yaml .yml")
 
-// detect tells the framework of targets, "" when they are programs.
-func detect(targets []target) (suiterun.Framework, error) {
+// detect tells the framework of targets, "" when they are programs. Args are for it.
+func detect(targets []target, args []string) (suiterun.Framework, error) {
 	found := map[suiterun.Framework]string{}
 	var others []target
-	untested := ""
+	var untestedGo, untestedPython string // frameworks take a directory of sources beside others
 	for _, t := range targets {
 		var of suiterun.Framework
 		var err error
@@ -37,15 +37,18 @@ func detect(targets []target) (suiterun.Framework, error) {
 			if of, err = detectDir(t); err != nil {
 				return "", err
 			}
-			if of == "" && !hasGoFiles(t.abs) {
-				if !setupOf(t.abs).found {
-					return "", noTests(t.word)
-				}
-				of = suiterun.Pytest // for doctests, or what its plugins collect
-			}
-			if of == "" { // go test takes a package without tests beside others
-				untested = t.word
+			switch {
+			case of != "":
+			case hasFiles(t.abs, ".go"):
+				untestedGo = t.word
 				continue
+			case setupOf(t.abs).found, forPytest(args) && hasFiles(t.abs, ".py"):
+				of = suiterun.Pytest // for doctests, or what its plugins collect
+			case hasFiles(t.abs, ".py"):
+				untestedPython = t.word
+				continue
+			default:
+				return "", noTests(t.word)
 			}
 		case strings.HasSuffix(t.abs, "_test.go"):
 			of = suiterun.Go
@@ -72,8 +75,10 @@ func detect(targets []target) (suiterun.Framework, error) {
 	slices.Sort(names)
 	others = slices.DeleteFunc(others, func(t target) bool { return len(names) > 0 && t.helps(names[0], targets) })
 	switch {
-	case untested != "" && found[suiterun.Go] == "":
-		return "", noTests(untested)
+	case untestedGo != "" && found[suiterun.Go] == "":
+		return "", noTests(untestedGo)
+	case untestedPython != "" && found[suiterun.Pytest] == "" && found[suiterun.Unittest] == "":
+		return "", noTests(untestedPython)
 	case len(names) == 0:
 		return "", nil
 	case len(others) > 0:
@@ -98,9 +103,9 @@ func noTests(word string) error {
 	return refuse("%s: there are neither Python nor Go tests in it: name the --framework, or a --command that runs them", word)
 }
 
-func hasGoFiles(dir string) bool {
+func hasFiles(dir, extension string) bool {
 	for file := range testFiles(dir, testFilesLooked) {
-		if strings.HasSuffix(file, ".go") {
+		if strings.HasSuffix(file, extension) {
 			return true
 		}
 	}

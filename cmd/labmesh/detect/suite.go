@@ -68,7 +68,7 @@ func Find(ask Ask) (p Suite, err error) {
 	case unittestPattern.MatchString(strings.Join(ask.Args, " ")), slices.Index(ask.Args, discover) == 0 && !isDir(discover):
 		p.Framework = suiterun.Unittest
 	default:
-		if p.Framework, err = detect(targets); err != nil {
+		if p.Framework, err = detect(targets, ask.Args); err != nil {
 			return p, err
 		}
 		if p.Framework == "" {

@@ -59,7 +59,7 @@ func TestWhatTheTestsAreIsFoundOut(t *testing.T) {
 	t.Parallel()
 	dir := tree(t, map[string]string{
 		"git/.git/HEAD": "", "git/tests/test_a.py": pytestFile, "git/uni/test_u.py": unittestFile, "git/conf/pytest.ini": "", "git/conf/test_u.py": unittestFile,
-		"git/both/test_a.py": pytestFile, "git/both/a_test.go": goFile, "git/pkg/a_test.go": goFile, "git/none/readme": "", "git/script.py": "print(1)\n", "git/run.sh": "",
+		"git/both/test_a.py": pytestFile, "git/both/a_test.go": goFile, "git/pkg/a_test.go": goFile, "git/none/readme": "", "git/src/lib.py": "", "git/script.py": "print(1)\n", "git/run.sh": "",
 		"mod/bare/a.go": "package bare\n", "mod/go.mod": "module m\n", "mod/sub/a_test.go": goFile, "work/go.work": "go 1.24\nuse (\n\t./a\n\t./b\n)\n", "work/a/go.mod": "module a\n", "work/a/a_test.go": goFile, "work/b/go.mod": "module b\n", "work/b/a_test.go": goFile, "work/c/go.mod": "module c\n", "work/c/a_test.go": goFile, "plain/tests/test_a.py": pytestFile, "plain/conftest.py": "", "plain/mod.py": "",
 		"two/test_u.py": unittestFile, "two/test_p.py": "class TestX:\n    st = []\n\n    def test_a(self):\n        pass\n",
 		"named/app/tests.py": unittestFile, "named/testing.py": "", "late/a_test.py": unittestFile, "late/test_b.py": unittestFile,
@@ -90,6 +90,11 @@ func TestWhatTheTestsAreIsFoundOut(t *testing.T) {
 		{words: []string{"git/conf/test_u.py"}, framework: "pytest", root: "git", paths: []string{"conf/test_u.py"}},
 		{words: []string{"git/uni", "git/tests"}, framework: "pytest", root: "git", paths: []string{"uni", "tests"}},
 		{words: []string{"git/uni"}, ask: Ask{Framework: "pytest", Keywords: []string{"x"}}, framework: "pytest", root: "git", paths: []string{"uni"}, choose: []string{"-k", "x"}},
+		{words: []string{"git/src", "git/tests"}, framework: "pytest", root: "git", paths: []string{"src", "tests"}},
+		{words: []string{"git/src", "git/uni"}, framework: "unittest", root: "git", paths: []string{"src", "uni"}},
+		{words: []string{"git/src"}, rest: []string{"--flake8"}, framework: "pytest", root: "git", paths: []string{"src"}},
+		{words: []string{"git/src"}, wrong: "neither Python nor Go tests"},
+		{words: []string{"git/src", "git/pkg"}, wrong: "neither Python nor Go tests"},
 		{words: []string{"git/pkg"}, framework: "go", root: "git", paths: []string{"./pkg"}},
 		{words: []string{"git/pkg/a_test.go"}, framework: "go", root: "git", paths: []string{"./pkg::TestA", "./pkg::TestB"}},
 		{words: []string{"git/pkg::TestA/x", "mod/../git/pkg/a_test.go::TestB"}, framework: "go", root: "git", paths: []string{"./pkg::TestA/x", "./pkg::TestB"}},
