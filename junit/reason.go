@@ -1,7 +1,6 @@
 package junit
 
 import (
-	"cmp"
 	"fmt"
 	"regexp"
 	"strings"
@@ -11,23 +10,20 @@ import (
 var (
 	captured   = regexp.MustCompile(`(?m)\n---+ ?(Captured .*|.* ---)$`) // from here on is what the test printed
 	pytestSays = regexp.MustCompile(`(?m)\nE(?: +(.*))?$(?:\nE(?: .*)?$)*`)
-	goSays     = regexp.MustCompile(`(?m)\A\s*([\pL\pN_./-]+\.go:\d+:(?:\d+:)?)[ \t]*(.*)$`)
-	goCycle    = regexp.MustCompile(`(?m)\A(package \S+)\n(?:\s+imports .*\n)*?\s+imports .*: (import cycle not allowed.*)$`)
 	goBuilds   = regexp.MustCompile(`^\s*(?:# .*\n)+`) // names what was not built
-	testify    = regexp.MustCompile(`(?m)^\s*Error:\s+(\S.*)$`)
 	batsSays   = regexp.MustCompile("(?m)\n\\((?:in|from) [^)]*\\)\n +(`.*)$")
 	internal   = regexp.MustCompile(`(?m)\nINTERNALERROR> (\S.*)$`)
 	refusal    = regexp.MustCompile(`(?m)\n(?:(?:\S+: error|ERROR): (.+)|([\w.]+Error: .+))$`)
-	rustSays   = regexp.MustCompile(`\Athread '.*' .*panicked at (\S+)\n(.+)`)
+	rustSays   = regexp.MustCompile(`\Athread '.*' .*panicked at (\S+)\n((?s).+)`)
 	unparsed   = regexp.MustCompile(`\A\nE +File "(.*)", line (\d+)(?:\n.*)*?\nE +((?:Syntax|Indentation|Tab)Error: .*)`)
 	cutHere    = regexp.MustCompile(`\n\[labmesh: \d+ \w+ left out here\]\n.*`) // with the rest of a line
 	stated     = regexp.MustCompile(`\n\[labmesh: the reason was: (.*)\]\n`)
 	inGroup    = regexp.MustCompile(`(?m)\n +\| ([\w.]+(?:: .*)?)$`)
 	doctest    = regexp.MustCompile(`\nExpected(?: nothing\n|:\n((?: {4}.*\n|\n)+))Got(?: nothing\n|:\n((?: {4}.*\n)+))`)
-	example    = regexp.MustCompile(`(?s)\A--- FAIL: Example\S* \(\S+\)\ngot:\n(.*?)\nwant:\n?(.*)`)
-	race       = regexp.MustCompile(`\nWARNING: DATA RACE\n.*\n(?:  (?:runtime|internal|sync)\b.*\n.*\n)*.*\n +(\S+)`)
+	stamp      = regexp.MustCompile(`^\d{4}/\d\d/\d\d \d\d:\d\d:\d\d\S* `) // of Go's log: it would tell equal faults apart
 	heading    = regexp.MustCompile(`^(--- (FAIL|SKIP): |in subtest .*:$)`)
-	googleSays = regexp.MustCompile(`\A(\S+\.c\w*:\d+)\n(.+)`)
+	googleSays = regexp.MustCompile(`\A(?:(\S+\.c\w*:\d+)|unknown file)\n((?s).+)`)
+	catchSays  = regexp.MustCompile(`\A(?:.*\n)?FAILED:\n((?s).*?)\nat (\S+:\d+)`)
 	traceback  = "Traceback (most recent call last):\n"
 	takenDown  = "\nin teardown: "
 )
@@ -56,16 +52,24 @@ func Reason(message string) string {
 			return reason
 		}
 	}
-	return firstLine(text)
+	return stamp.ReplaceAllString(withValues(fromFirstLine(text)), "")
+}
+
+// fromFirstLine is a text from the first line on that says something.
+func fromFirstLine(text string) string {
+	for text != "" {
+		line, rest, _ := strings.Cut(text, "\n")
+		if line = strings.TrimSpace(line); line != "" && !heading.MatchString(line) {
+			break
+		}
+		text = rest
+	}
+	return text
 }
 
 func firstLine(text string) string {
-	for line := range strings.Lines(text) {
-		if line = strings.TrimSpace(line); line != "" && !heading.MatchString(line) {
-			return line
-		}
-	}
-	return ""
+	line, _, _ := strings.Cut(fromFirstLine(text), "\n")
+	return strings.TrimSpace(line)
 }
 
 // whole is the first line of a text, with the next one where it is only a place or the name of an error.
@@ -136,35 +140,18 @@ func ofOthers(text string) string {
 		return difference(unindented(m[2]), unindented(m[1]))
 	}
 	if said := rustSays.FindStringSubmatch(text); said != nil {
-		return said[1] + " " + said[2]
+		return said[1] + " " + withValues(said[2])
 	}
 	if said := googleSays.FindStringSubmatch(text); said != nil {
-		return said[1] + ": " + said[2]
+		return strings.TrimPrefix(said[1]+": "+withValues(said[2]), ": ")
+	}
+	if said := catchSays.FindStringSubmatch(text); said != nil {
+		return joined(said[2]+":", inLine(said[1]))
 	}
 	if said := batsSays.FindStringSubmatch("\n" + text); said != nil {
 		return said[1]
 	}
 	return ""
-}
-
-func ofGo(text string) string {
-	if m := race.FindStringSubmatch(text); m != nil && !strings.HasPrefix(text, "crashed") {
-		return m[1] + ": data race"
-	}
-	if m := example.FindStringSubmatch(text); m != nil {
-		return difference(m[1], m[2])
-	}
-	if m := goCycle.FindStringSubmatch(text); m != nil {
-		return m[1] + ": " + m[2]
-	}
-	m := goSays.FindStringSubmatch(text)
-	if m == nil {
-		return ""
-	}
-	if said := testify.FindStringSubmatch(text); m[2] == "" && said != nil {
-		m[2] = said[1]
-	}
-	return strings.TrimSpace(m[1] + " " + cmp.Or(m[2], firstLine(text[len(m[0]):])))
 }
 
 // difference quotes the first line in which the output of an example is not what it should be.

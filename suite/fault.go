@@ -25,6 +25,9 @@ var (
 // ofCheck is a reason as libraries of checks write it. They have the same first line for unlike faults.
 var ofCheck = regexp.MustCompile(`(?i)assert|\bexpect|^failed$`)
 
+// address is that of an object, which is another in each process.
+var address = regexp.MustCompile(`(at|\|) 0x[0-9a-f]{6,}>`)
+
 // notImported is the reason where the same is missing for all that import it.
 var notImported = regexp.MustCompile(`^(ModuleNotFound|Import)Error: `)
 
@@ -72,7 +75,7 @@ func cause(r *Result, reason string) string {
 		own := strings.NewReplacer(r.Case.ID, "", r.Case.Name, "")
 		return chance.ReplaceAllString(own.Replace(reason), "#") + "\n" + at
 	}
-	return reason + "\n" + at
+	return address.ReplaceAllString(reason, "#") + "\n" + at
 }
 
 // Uncollected sorts the files that could not be collected in the same way.

@@ -61,6 +61,10 @@ func TestWhatIsWrongOnceIsOneFault(t *testing.T) {
 	if got := faults(suite.Faults(golang, (*suite.Result).Bad)); got != "1 |1 c_test.go:3: no|2 a_test.go:9: got 1|" {
 		t.Errorf("go: %s", got)
 	}
+	objects := ended("go", "./p::TestA failed a.go:1: <*E | 0xc0000100>: full", "./q::TestA failed a.go:1: <*E | 0xc0000200>: full")
+	if got := suite.Faults(objects, (*suite.Result).Bad); len(got) != 1 {
+		t.Errorf("with addresses: %s", faults(got))
+	}
 	broken := suite.Uncollected([]suite.CollectError{{"a.py", "E   ImportError: x"}, {"b.py", "E   ImportError: x"}, {"c.py", "E   SyntaxError: y"}})
 	if got := faults(broken); got != "2 ImportError: x|1 SyntaxError: y|" {
 		t.Errorf("not collected: %s", got)

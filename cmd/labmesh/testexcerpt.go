@@ -37,8 +37,13 @@ func excerpt(text, test string, v labmesh.TestVerdict) string {
 
 // aroundReason is the end of a text, or the lines around a reason that is further up and the last one, which may have its place.
 func aroundReason(text, reason string) string {
-	lines, at := strings.Split(text, "\n"), strings.LastIndex(text, reason)
-	end := max(strings.Count(text[:max(at, 0)], "\n")-contextLines, 0) + failureLines
+	lines, at := strings.Split(text, "\n"), -1
+	for i, line := range lines {
+		if line = strings.TrimSpace(line); strings.Contains(line, reason) || line != "" && strings.HasPrefix(reason, line+" ") { // it may go on below
+			at = i
+		}
+	}
+	end := max(at-contextLines, 0) + failureLines
 	if at < 0 || end >= len(lines)-1 {
 		return lastLines(text, failureLines)
 	}

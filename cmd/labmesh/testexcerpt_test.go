@@ -15,6 +15,7 @@ func TestAnExcerptShowsWhereATestFailed(t *testing.T) {
 	for text, v := range map[string]labmesh.TestVerdict{
 		"> HERE\nE   assert 0\n--- Captured stdout call ---\n" + noise + "HERE":      labmesh.TestFailed,
 		noise + "> HERE\nE   assert 0\n" + strings.Repeat("E   diff\n", 90) + "HERE": labmesh.TestFailed,
+		"a.go:2: differs:\n        - 1\nHERE\n" + noise + "HERE":                     labmesh.TestFailed,
 		"HERE\n" + noise + "panic: x\n\ngoroutine 5 [running]:\nHERE\n" + noise:      labmesh.TestCrashed,
 		"HERE\n" + idle + "Current thread 0x2:\n  HERE":                              labmesh.TestCrashed,
 		"HERE\n" + idle + "Thread 0x2:\n  HERE in test_a":                            labmesh.TestTimeout,

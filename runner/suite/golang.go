@@ -304,21 +304,3 @@ func (l *goLog) flush() {
 }
 
 var _ watcher = (*goSession)(nil)
-
-func goEnding(exit process.Exit, err error, text string) string {
-	for line := range strings.Lines(text) {
-		if strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ") || strings.HasPrefix(line, "signal: ") || strings.HasPrefix(line, "exit status ") || strings.HasPrefix(line, "SIG") {
-			return strings.TrimSpace(line)
-		}
-	}
-	if errors.Is(err, errTooMuch) {
-		return err.Error()
-	}
-	last := ""
-	for line := range strings.Lines(text) {
-		if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "FAIL") && !strings.HasPrefix(line, "--- ") {
-			last = ": " + line // as log.Fatal says why
-		}
-	}
-	return "it ended its program" + last + "; go test ended with " + ending(exit, nil)
-}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/labmesh/labmesh/junit"
+	"github.com/labmesh/labmesh/output"
 )
 
 const sourceBytesMax = 4 << 20
@@ -38,20 +39,28 @@ func (s goSources) line(path, number string) string {
 }
 
 // reasonFirst has the output of a test that did not pass begin with why: the first line that a check has written, or else the last
-// that is not known to be a mere log. A test may have printed much before.
-func (s goSources) reasonFirst(dir, text string) string {
-	from, own := -1, false
+// that is not known to be a mere log, or else its last words. A test may have printed much before.
+// Secrets are hidden in that line before it is cut.
+func (s goSources) reasonFirst(dir, text string, secrets map[string]string) string {
+	from, own, logged := -1, false, -1
 	for _, m := range goLogged.FindAllStringSubmatchIndex(text, -1) {
 		source := s.line(filepath.Join(dir, text[m[2]:m[3]]), text[m[4]:m[5]])
 		if goLogs.MatchString(source) || source == "" && own { // a library logs, as when a server shuts down
+			logged = m[0]
 			continue
 		}
 		if from, own = m[0], source != ""; goEnds.MatchString(source) {
 			break
 		}
 	}
-	if from <= 0 || !own && strings.Contains(text, "WARNING: DATA RACE") {
+	if from < 0 && logged < 0 {
+		return lastWordsFirst(text)
+	}
+	if from < 0 {
+		from = logged
+	}
+	if from == 0 || !own && strings.Contains(text, "WARNING: DATA RACE") {
 		return text
 	}
-	return junit.Reason(text[from:]) + "\n\n" + text
+	return junit.Reason(output.NewRedactor(secrets).String(text[from:])) + "\n\n" + text
 }

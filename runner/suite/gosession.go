@@ -173,7 +173,7 @@ func (s *goSession) end(t *goTest, top string, e goEvent) {
 	v.verdict = map[string]labmesh.TestVerdict{"pass": labmesh.TestPassed, "fail": labmesh.TestFailed, "skip": labmesh.TestSkipped}[e.Action]
 	if k := t.texts[e.Test]; k != nil && e.Action != "pass" {
 		if v.message = strings.TrimSpace(k.String()); !t.panics {
-			v.message = s.c.sources.reasonFirst(filepath.Join(s.c.a.Work(), filepath.FromSlash(s.dirOf)), v.message)
+			v.message = s.c.sources.reasonFirst(filepath.Join(s.c.a.Work(), filepath.FromSlash(s.dirOf)), v.message, s.c.a.Secrets)
 		}
 	}
 	if e.Action == "fail" && t.panics && e.Test == top {
@@ -286,7 +286,7 @@ func (s *goSession) conclude(exit process.Exit, err error) (alone []string) {
 	s.release()
 	why := s.c.explained(s.said.why())
 	if s.ended > 0 && (exit.Code != 0 || exit.Signal != 0) && !s.passed && (s.bad == 0 || s.said.fell != "") {
-		what := "its tests passed, and then it failed: " + ending(exit, err)
+		what := "its tests passed, and then it failed: " + ending(exit, err) + afterColon(afterTests(why))
 		if s.bad > 0 {
 			what = "it also failed outside of its tests: " + strings.TrimSpace(s.said.fell)
 		}
@@ -329,6 +329,8 @@ func (s *goSession) rest(why string, exit process.Exit) {
 		v.verdict, v.message = labmesh.TestTimeout, fmt.Sprintf("TestMain of %s, or what is set up before it, did not come to the tests\n%s", s.dirOf, why)
 	case strings.TrimSpace(why) == "":
 		v.message = fmt.Sprintf("go test ended without running it: %s\n%s", s.how(exit), s.c.lastWords())
+	case !strings.HasSuffix(why, "[build failed]\n"):
+		v.message = lastWordsFirst(why)
 	}
 	s.all(v)
 }

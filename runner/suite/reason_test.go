@@ -9,6 +9,7 @@ import (
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/internal/must"
 	"github.com/labmesh/labmesh/junit"
+	"github.com/labmesh/labmesh/process"
 )
 
 func TestTheReasonOfAGoTestIsNoLineOfItsLog(t *testing.T) {
@@ -20,11 +21,48 @@ func TestTheReasonOfAGoTestIsNoLineOfItsLog(t *testing.T) {
 		"noise\n    a_test.go:3: up\n    a_test.go:3: bad\n    logger.go:9: down":                     "a_test.go:3: bad",
 		"noise\n    a_test.go:4: \n        \tError Trace:\tx\n        \tError:      \tShould be true": "a_test.go:4: Should be true",
 		"noise\n    a_test.go:99: no such line":                                                       "a_test.go:99: no such line",
+		"a_test.go:1: up\n    a_test.go:1: said last":                                                 "a_test.go:1: said last",
+		"starting\ngot 1, want 2\n--- FAIL: TestA (0.00s)":                                            "got 1, want 2",
+		"--- FAIL: ExampleA (0.00s)\ngot:\na\nwant:\nb":                                               `got "a", want "b"`,
+		"--- FAIL: TestA (0.00s)":                                                                     "",
 		"a_test.go:1: said before t.Fail":                                                             "a_test.go:1: said before t.Fail",
 	} {
-		if got := sources.reasonFirst(dir, text); junit.Reason(got) != want || !strings.HasSuffix(got, text) {
+		if got := sources.reasonFirst(dir, text, nil); junit.Reason(got) != want || !strings.HasSuffix(got, text) {
 			t.Errorf("%q, want the reason %q", got, want)
 		}
+	}
+}
+
+func TestAReasonThatIsCutHasNoPartOfASecret(t *testing.T) {
+	t.Parallel()
+	secrets := map[string]string{"KEY": strings.Repeat("Z", 700)}
+	got := goSources{}.reasonFirst(t.TempDir(), "noise\n    a_test.go:2: refused:\n        "+secrets["KEY"], secrets)
+	if reason := junit.Reason(got); reason != "a_test.go:2: refused: [secret KEY]" {
+		t.Errorf("the reason is %q", reason)
+	}
+}
+
+func TestAGoProgramThatFailsIsKnownByItsLastWords(t *testing.T) {
+	t.Parallel()
+	const stack, end = "m.F()\n\t/m/a.go:4 +0xf\n", "exit status 1\nFAIL\tm\t0.1s\n"
+	for text, want := range map[string]string{
+		"2026/01/02 03:04:05 connecting\n2026/01/02 03:04:06 no database\n": "no database",
+		"connecting\nno database:\n  refused\n" + stack:                     "no database: refused",
+		"connecting\npanic: boom\n\ngoroutine 1 [running]:\n" + stack:       "panic: boom",
+		"flag provided but not defined: -x\nUsage of m.test:\n  -test.v\n":  "flag provided but not defined: -x",
+		"": "exit status 1",
+	} {
+		if got := lastWordsFirst(text + end); junit.Reason(got) != want || !strings.HasSuffix(got, text+end) {
+			t.Errorf("%q, want the reason %q", got, want)
+		}
+	}
+	for text, want := range map[string]string{"connecting\nPASS\n": "", "PASS\nleaks:\n[one:\n" + stack + "\n two:\n" + stack + "]\n": "leaks: [one:"} {
+		if got := afterTests(text + end); got != want {
+			t.Errorf("after the tests of %q: %q, want %q", text, got, want)
+		}
+	}
+	if got := goEnding(process.Exit{}, nil, "panic: \n\n\tmock: unexpected call\n\t---\n"); got != "panic: mock: unexpected call" {
+		t.Errorf("a panic of several lines: %q", got)
 	}
 }
 

@@ -1,0 +1,86 @@
+package suite
+
+import (
+	"cmp"
+	"errors"
+	"regexp"
+	"strings"
+
+	"github.com/labmesh/labmesh/junit"
+	"github.com/labmesh/labmesh/process"
+)
+
+var (
+	// goSilent is a line that does not say why a test or its program failed.
+	goSilent = regexp.MustCompile(`^(FAIL(\t|$)|PASS$|--- |exit status \d+$|coverage: |\PL*$)`)
+	exitLine = regexp.MustCompile(`(?m)^exit status .*\S`)
+	goStack  = regexp.MustCompile(`(?m)^\S.*\n\t.+\.(go|s):\d+.*$`)
+)
+
+// died is the line in which the runtime or Go says that a program has died; "" where there is none.
+func died(text string) string {
+	for text != "" {
+		line, rest, _ := strings.Cut(text, "\n")
+		if line == "panic: " { // its value begins with a line break, as those of testify's mocks do
+			next, _, _ := strings.Cut(strings.TrimSpace(rest), "\n")
+			line += next
+		}
+		if crashLine.MatchString(line) {
+			return strings.TrimSpace(line)
+		}
+		text = rest
+	}
+	return ""
+}
+
+// lastSaid is the last line of a program that says something, as that of log.Fatal does, or the one that announces it by a colon.
+func lastSaid(text string) string {
+	text, _, _ = strings.Cut(text, "\nUsage of ")
+	var said, before string
+	for line := range strings.Lines(goStack.ReplaceAllString(text, "")) {
+		if line = strings.TrimSpace(line); goSilent.MatchString(line) {
+			continue
+		}
+		if !strings.HasSuffix(before, ":") {
+			said = line
+		} else if said == before {
+			said += " " + line
+		}
+		before = line
+	}
+	return said
+}
+
+// lastWordsFirst has what a test or a program printed begin with its last words, where its first line would be taken for the reason.
+func lastWordsFirst(text string) string {
+	first, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
+	reason, last := junit.Reason(text), cmp.Or(died(text), lastSaid(text))
+	if last == "" || last == first || reason == "" || !strings.HasSuffix(strings.TrimSpace(first), reason) {
+		return text
+	}
+	return last + "\n\n" + text
+}
+
+// goEnding says how a test program ended that has printed text.
+func goEnding(exit process.Exit, err error, text string) string {
+	if line := cmp.Or(died(text), exitLine.FindString(text)); line != "" {
+		return line
+	}
+	if errors.Is(err, errTooMuch) {
+		return err.Error()
+	}
+	return "it ended its program" + afterColon(lastSaid(text)) + "; go test ended with " + ending(exit, nil)
+}
+
+// afterTests is what a program has said of its failure once its tests had passed, as a check for leaks does.
+func afterTests(text string) string {
+	text = text[max(strings.LastIndex(text, "PASS\n"), 0):]
+	return cmp.Or(died(text), lastSaid(text))
+}
+
+func afterColon(words string) string {
+	if words == "" {
+		return ""
+	}
+	return ": " + words
+}
