@@ -10,7 +10,8 @@ import (
 var (
 	captured   = regexp.MustCompile(`(?m)\n---+ ?(Captured .*|.* ---)$`) // from here on is what the test printed
 	pytestSays = regexp.MustCompile(`(?m)\nE(?: +(.*))?$(?:\nE(?: .*)?$)*`)
-	goBuilds   = regexp.MustCompile(`^\s*(?:# .*\n)+`) // names what was not built
+	inPhase    = regexp.MustCompile(`\A(in (?:setup|teardown):) E `) // as with --tb=line
+	goBuilds   = regexp.MustCompile(`^\s*(?:# .*\n)+`)               // names what was not built
 	batsSays   = regexp.MustCompile("(?m)\n\\((?:in|from) [^)]*\\)\n +(`.*)$")
 	internal   = regexp.MustCompile(`(?m)\nINTERNALERROR> (\S.*)$`)
 	refusal    = regexp.MustCompile(`(?m)\n(?:(?:\S+: error|ERROR): (.+)|([\w.]+Error: .+))$`)
@@ -46,6 +47,7 @@ func Reason(message string) string {
 	if before, _, more := strings.Cut(text, takenDown); more {
 		text = before // what was wrong first
 	}
+	text = inPhase.ReplaceAllString(text, "$1\nE ")
 	text = goBuilds.ReplaceAllString(cutHere.ReplaceAllString(text, ""), "")
 	for _, read := range []func(string) string{ofPytest, ofGroup, ofTraceback, ofOthers, ofGo} {
 		if reason := read(text); reason != "" {

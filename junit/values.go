@@ -1,8 +1,11 @@
 package junit
 
 import (
+	"math"
 	"regexp"
+	"slices"
 	"strings"
+	"unicode"
 )
 
 // valuesMax bounds the characters that a reason takes from the lines below its first.
@@ -11,8 +14,8 @@ const valuesMax = 200
 var (
 	// announces is the first line of a check that has its values below, as Node, Jest, AssertJ, PHPUnit, GoogleTest and Rust write it.
 	announces = regexp.MustCompile(`^(\w*Error[^:]*: )?(Expect(ed|ing)\b.*:$|(expect|assert\.\w+)\(|Failed( asserting that two |$)|assertion .left .. right. failed$)`)
-	compared  = regexp.MustCompile(`\A[ \t]*(?i:got|actual|expected|but)\b[\w ]*:`)                                     // begins the line below such a one
-	legend    = regexp.MustCompile(`^([-+] (Expected|Received|actual|expected)( [-+] \w+)?|(---|\+\+\+) \S+|@@ .*@@)$`) // of a diff
+	compared  = regexp.MustCompile(`\A[ \t]*(?i:got|actual|expected|but)\b[\w ]*:`)                                                  // begins the line below such a one
+	legend    = regexp.MustCompile(`^([-+] (Expected|Received|actual|expected)( [-+] \w+)?|(---|\+\+\+) \S+|@@ .*@@.*|diff .*|-+)$`) // of a diff
 
 	// frame begins a stack, or says the same again.
 	frame = regexp.MustCompile(`^(at \S|❯ |\./\S+:\d+|goroutine \d+ |stack( backtrace)?:$|note: run with |Failure/Error: |(\w+\.)+\w+(Error|Exception)(:|$))`)
@@ -29,28 +32,61 @@ func withValues(text string) string {
 
 // inLine is the first paragraph of a text in one line, without a stack. Of a diff it is what differs.
 func inLine(text string) string {
-	var all, differ []string
-	unified := strings.Contains(text, "@@ ")
-	for line := range strings.Lines(text) {
-		line = strings.Join(strings.Fields(line), " ")
-		if line == "" && len(all) > 0 || frame.MatchString(line) || heading.MatchString(line) {
-			break
-		}
-		if line == "" || legend.MatchString(line) {
-			continue
-		}
-		if all = append(all, line); (line[0] == '-' || line[0] == '+') && (unified || strings.HasPrefix(line[1:], " ")) {
-			differ = append(differ, line)
-		}
+	lines := strings.Split(text, "\n")
+	if end := slices.IndexFunc(lines, endsValues); end >= 0 {
+		lines = lines[:end]
 	}
-	if len(differ) > 0 {
-		all = differ
+	said := strings.Join(differing(lines), " ")
+	if said == "" {
+		said = strings.Join(paragraph(lines), " ")
 	}
-	line := []rune(strings.Join(all, " "))
-	if len(line) > valuesMax {
+	if line := []rune(squeezed(said)); len(line) > valuesMax {
 		return string(line[:valuesMax]) + "…"
 	}
-	return string(line)
+	return squeezed(said)
+}
+
+func endsValues(line string) bool {
+	line = squeezed(line)
+	return frame.MatchString(line) || heading.MatchString(line)
+}
+
+// squeezed has one blank between the words of a text.
+func squeezed(text string) string { return strings.Join(strings.Fields(text), " ") }
+
+// paragraph is the first lines that stand together.
+func paragraph(lines []string) []string {
+	blank := func(line string) bool { return strings.TrimSpace(line) == "" }
+	for len(lines) > 0 && blank(lines[0]) {
+		lines = lines[1:]
+	}
+	if end := slices.IndexFunc(lines, blank); end >= 0 {
+		return lines[:end]
+	}
+	return lines
+}
+
+// differing are the marked lines of a diff that lines begin with. What is equal in it is indented further than the marks.
+func differing(lines []string) (marked []string) {
+	indent := func(line string) int {
+		return strings.IndexFunc(line, func(r rune) bool { return !unicode.IsSpace(r) })
+	}
+	least := math.MaxInt
+	for _, line := range lines {
+		if at := indent(line); at >= 0 {
+			least = min(least, at)
+		}
+	}
+	for _, line := range lines {
+		switch {
+		case indent(line) != least, legend.MatchString(squeezed(line)):
+		case line[least] == '-', line[least] == '+':
+			marked = append(marked, line)
+		default:
+			return marked
+		}
+	}
+	return marked
 }
 
 // joined is the parts with a blank between those that are not empty.
