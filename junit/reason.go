@@ -24,6 +24,7 @@ var (
 	stamp      = regexp.MustCompile(`^\d{4}/\d\d/\d\d \d\d:\d\d:\d\d\S* `) // of Go's log: it would tell equal faults apart
 	heading    = regexp.MustCompile(`^(--- (FAIL|SKIP): |in subtest .*:$)`)
 	googleSays = regexp.MustCompile(`\A(?:(\S+\.c\w*:\d+)|unknown file)\n((?s).+)`)
+	javaSays   = regexp.MustCompile(`\A(.+)\n((?:\w+\.)+[\w$]+Exception: (.+))`)
 	catchSays  = regexp.MustCompile(`\A(?:.*\n)?FAILED:\n((?s).*?)\nat (\S+:\d+)`)
 	traceback  = "Traceback (most recent call last):\n"
 	takenDown  = "\nin teardown: "
@@ -149,6 +150,9 @@ func ofOthers(text string) string {
 	}
 	if said := catchSays.FindStringSubmatch(text); said != nil {
 		return joined(said[2]+":", inLine(said[1]))
+	}
+	if said := javaSays.FindStringSubmatch(text); said != nil && said[1] == said[3] {
+		return said[2] // its message may be no more than a path
 	}
 	if said := batsSays.FindStringSubmatch("\n" + text); said != nil {
 		return said[1]

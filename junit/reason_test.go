@@ -61,6 +61,7 @@ func TestAReasonHasTheValuesThatStandBelowIt(t *testing.T) {
 		{"RSpec", "\nexpected: 2\n     got: 1\n\n(compared using ==)", "expected: 2 got: 1"},
 		{"PHPUnit", "Failed asserting that two strings are identical.\n--- Expected\n+++ Actual\n@@ @@\n-'a'\n+'b'\n\nA.php:4", "Failed asserting that two strings are identical. -'a' +'b'"},
 		{"Hamcrest", "Expected: is <2>\n but: was <1>\njava.lang.AssertionError: \nExpected: is <2>", "Expected: is <2> but: was <1>"},
+		{"Java", "a.json\njava.nio.file.NoSuchFileException: a.json\n\tat A.t(A.java:3)", "java.nio.file.NoSuchFileException: a.json"},
 		{"GoogleTest, FAIL", "a.cc:5\nFailed\nnot yet", "a.cc:5: Failed not yet"},
 		{"GoogleTest, a throw", "unknown file\nC++ exception thrown in the test body.", "C++ exception thrown in the test body."},
 		{"Catch2", "a==2\nFAILED:\n  REQUIRE( a==2 )\nwith expansion:\n  1 == 2\nat a.cc:3", "a.cc:3: REQUIRE( a==2 ) with expansion: 1 == 2"},

@@ -32,7 +32,7 @@ func project(t *testing.T, files ...string) string {
 
 func TestFailuresNameWhatStayedHere(t *testing.T) {
 	t.Parallel()
-	base := project(t, "lib/go.mod", "repo/.git/", "repo/pkg/_version.py", "repo/pkg/__init__.py", "repo/build/gen/api.js", "repo/conf/local.yaml", "repo/data one/x.csv", "repo/sub/own/a.txt", "repo/sub/mod.py",
+	base := project(t, "lib/go.mod", "repo/.git/", "repo/pkg/_version.py", "repo/pkg/__init__.py", "repo/build/gen/api.js", "repo/build/gen/model.rb", "repo/conf/local.yaml", "repo/data one/x.csv", "repo/sub/own/a.txt", "repo/sub/mod.py",
 		"repo/sub/tests/t.py", "repo/src/proto/api_pb2.py", "repo/agent.sock", "repo/web/node_modules/express/index.js")
 	root := filepath.Join(base, "repo")
 	s := shipping{
@@ -44,6 +44,10 @@ func TestFailuresNameWhatStayedHere(t *testing.T) {
 		"ImportError: cannot import name '_version' from 'pkg' (/tmp/w/pkg/__init__.py)":                             "pkg/_version.py is here and was not sent: --include pkg/_version.py",
 		"ModuleNotFoundError: No module named 'proto.api_pb2'":                                                       "src/proto/api_pb2.py is here and was not sent: --include src/proto/api_pb2.py",
 		"FileNotFoundError: [Errno 2] No such file or directory: 'conf/local.yaml'":                                  "conf/local.yaml is here and was not sent: --include conf/local.yaml",
+		"java.nio.file.NoSuchFileException: conf/local.yaml":                                                         "conf/local.yaml is here and was not sent: --include conf/local.yaml",
+		`Failed asserting that file "conf/local.yaml" exists.`:                                                       "conf/local.yaml is here and was not sent: --include conf/local.yaml",
+		"Expected <string>: conf/local.yaml to exist":                                                                "conf/local.yaml is here and was not sent: --include conf/local.yaml",
+		"cannot load such file -- build/gen/model":                                                                   "build/gen/model.rb is here and was not sent: --include build/gen/model.rb",
 		"cat: local.yaml: No such file or directory":                                                                 "conf/local.yaml is here and was not sent: --include conf/local.yaml",
 		"open /var/lib/labmesh/work/a-1/conf/local.yaml: no such file or directory":                                  "conf/local.yaml is here and was not sent: --include conf/local.yaml",
 		"Error: Cannot find module '/tmp/w/build/gen/api.js'\nRequire stack:\n- /tmp/w/index.js":                     "build/gen/api.js is here and was not sent: --include build/gen/api.js",

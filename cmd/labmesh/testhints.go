@@ -103,7 +103,7 @@ func (h *hinter) unsent(message string) []string {
 	if strings.Contains(message, "git config --global user.email") {
 		return []string{"git knows no user on that worker: set user.name and user.email there, by git config --system"}
 	}
-	words := missingWords([]string{message})
+	words := missingWords([]string{message, junit.Reason(message)}) // that joins the lines of a check
 	if gitSaid.MatchString(message) {
 		words = append(words, ".git")
 	}
