@@ -6,32 +6,29 @@ import (
 )
 
 var (
-	goSays     = regexp.MustCompile(`\A\s*([\pL\pN_./-]+\.go:\d+:(?:\d+:)?)[ \t]*(.*)((?:\n[ \t].*)*)`) // with the lines that are indented below
-	goAgain    = regexp.MustCompile(`\n {4}[\pL\pN_.-]+\.go:\d+:`)                                      // the test says more
+	goSays     = regexp.MustCompile(`\A\s*([\pL\pN_./-]+\.go:\d+:(?:\d+:)?)`)
 	goCycle    = regexp.MustCompile(`(?m)\A(package \S+)\n(?:\s+imports .*\n)*?\s+imports .*: (import cycle not allowed.*)$`)
 	goCompares = regexp.MustCompile(`\A\s*(?i:got|have|want|actual|expected)\b`)
 	example    = regexp.MustCompile(`(?s)\A--- FAIL: Example\S* \(\S+\)\ngot:\n(.*?)\nwant:\n?(.*)`)
 	race       = regexp.MustCompile(`\nWARNING: DATA RACE\n.*\n(?:  (?:runtime|internal|sync)\b.*\n.*\n)*.*\n +(\S+)`)
-
-	testify      = regexp.MustCompile(`\n\s*Error:\s+(\S.*(?:\n\s*\t {2,}\t.*)*)`)
-	testifyAdded = regexp.MustCompile(`\n\s*Messages:\s+(\S.*)`)
 )
 
 // goLibraries print their failures themselves, amid other output. Each pattern finds what was wrong, and the groups to say where.
 var goLibraries = []struct {
+	sign    string // is in every text that matches, and is found much faster
 	pattern *regexp.Regexp
 	where   string
 }{
 	// testscript
-	{regexp.MustCompile(`\n +FAIL: (\S+\.(?:txt|txtar):\d+:) (?P<wrong>.+)`), "$1"},
+	{".txt", regexp.MustCompile(`\n +FAIL: (\S+\.(?:txt|txtar):\d+:) (?P<wrong>.+)`), "$1"},
 	// Ginkgo: a check, a panic, and the summary, which is left where the middle is cut
-	{regexp.MustCompile(`\n  \[(?:FAILED|TIMEDOUT)\] (?P<wrong>.+(?:\n.+)*?)\n  In \[.*\] at: (\S+) @`), "$2:"},
-	{regexp.MustCompile(`\[PANICKED\] \[\d.*\n(?:.+\n)*?\s*(\S+\.go:\d+)\n\n(?:.*\n)*?  \[PANICKED\] Test Panicked\n  In .*\n\n(?P<wrong>.+)`), "$1: panic:"},
-	{regexp.MustCompile(`\nSummarizing \d+ Failures?:\n+ *(?P<wrong>\[.*)`), ""},
+	{"] at: ", regexp.MustCompile(`\n  \[(?:FAILED|TIMEDOUT)\] (?P<wrong>.+(?:\n.+)*?)\n  In \[.*\] at: (\S+) @`), "$2:"},
+	{"Test Panicked", regexp.MustCompile(`\[PANICKED\] \[\d.*\n(?:.+\n)*?\s*(\S+\.go:\d+)\n\n(?:.*\n)*?  \[PANICKED\] Test Panicked\n  In .*\n\n(?P<wrong>.+)`), "$1: panic:"},
+	{"Summarizing ", regexp.MustCompile(`\nSummarizing \d+ Failures?:\n+ *(?P<wrong>\[.*)`), ""},
 	// gocheck
-	{regexp.MustCompile(`\n-{70}\n(?:FAIL|PANIC): (\S+\.go:\d+: \S+)\n(?:.*\n)*?\.\.\. (?P<wrong>.+(?:\n\.\.\. .+)*)`), "$1:"},
+	{"\n... ", regexp.MustCompile(`\n-{70}\n(?:FAIL|PANIC): (\S+\.go:\d+: \S+)\n(?:.*\n)*?\.\.\. (?P<wrong>.+(?:\n\.\.\. .+)*)`), "$1:"},
 	// GoConvey
-	{regexp.MustCompile(`\n(?:Failures|Errors):\n\n  \* (\S+\.go) \n  Line (\d+):(?: -)?(?P<wrong>(?s).*)`), "$1:$2:"},
+	{"\n  Line ", regexp.MustCompile(`\n(?:Failures|Errors):\n\n  \* (\S+\.go) \n  Line (\d+):(?: -)?(?P<wrong>(?s).*)`), "$1:$2:"},
 }
 
 func ofGoLibrary(text string) string {
@@ -40,6 +37,9 @@ func ofGoLibrary(text string) string {
 	}
 	text = "\n" + text
 	for _, library := range goLibraries {
+		if !strings.Contains(text, library.sign) {
+			continue
+		}
 		if m := library.pattern.FindStringSubmatchIndex(text); m != nil {
 			expand := func(template string) string { return string(library.pattern.ExpandString(nil, template, text, m)) }
 			return joined(expand(library.where), inLine(strings.ReplaceAll(expand("$wrong"), "\n... ", "\n")))
@@ -65,15 +65,41 @@ func ofGo(text string) string {
 	if m == nil {
 		return ""
 	}
-	place, line, below := m[1], strings.TrimSpace(m[2]), goAgain.Split(m[3], 2)[0]
-	if said := testify.FindStringSubmatch(below); line == "" && said != nil {
-		if added := testifyAdded.FindStringSubmatch(below); added != nil {
-			return joined(place, inLine(said[1]), "("+inLine(added[1])+")")
+	line, below, _ := strings.Cut(text[len(m[0]):], "\n")
+	line, below = strings.TrimSpace(line), belonging(below)
+	if wrong := labelled(below, "Error"); line == "" && wrong != "" {
+		if added := labelled(below, "Messages"); added != "" {
+			wrong += " (" + added + ")"
 		}
-		return joined(place, inLine(said[1]))
+		return joined(m[1], wrong)
 	}
 	if line == "" || strings.HasSuffix(line, ":") || goCompares.MatchString(below) {
-		return joined(place, line, inLine(below))
+		return joined(m[1], line, inLine(below))
 	}
-	return joined(place, line)
+	return joined(m[1], line)
+}
+
+// belonging are the lines at the beginning of a text that go on with what a test has said: they are indented, and have no place of their own.
+func belonging(text string) string {
+	end := 0
+	for line := range strings.Lines(text) {
+		if line[0] != ' ' && line[0] != '\t' || !strings.HasPrefix(line, "     ") && goSays.MatchString(line) {
+			break
+		}
+		end += len(line)
+	}
+	return text[:end]
+}
+
+// labelled is what testify writes after a label, in one line. The further lines of that have blanks in place of the label.
+func labelled(text, label string) string {
+	_, text, _ = strings.Cut(text, "\t"+label+":")
+	end := 0
+	for line := range strings.Lines(text) {
+		if end > 0 && !strings.HasPrefix(strings.TrimLeft(line, " "), "\t ") {
+			break
+		}
+		end += len(line)
+	}
+	return inLine(text[:end])
 }

@@ -1,11 +1,10 @@
 package junit
 
 import (
-	"math"
 	"regexp"
-	"slices"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 )
 
 // valuesMax bounds the characters that a reason takes from the lines below its first.
@@ -32,61 +31,57 @@ func withValues(text string) string {
 
 // inLine is the first paragraph of a text in one line, without a stack. Of a diff it is what differs.
 func inLine(text string) string {
-	lines := strings.Split(text, "\n")
-	if end := slices.IndexFunc(lines, endsValues); end >= 0 {
-		lines = lines[:end]
-	}
-	said := strings.Join(differing(lines), " ")
+	said := differing(text)
 	if said == "" {
-		said = strings.Join(paragraph(lines), " ")
+		said = paragraph(text)
 	}
-	if line := []rune(squeezed(said)); len(line) > valuesMax {
+	if line := []rune(said); len(line) > valuesMax {
 		return string(line[:valuesMax]) + "…"
 	}
-	return squeezed(said)
+	return said
 }
 
-func endsValues(line string) bool {
-	line = squeezed(line)
-	return frame.MatchString(line) || heading.MatchString(line)
-}
+// enough is so many bytes that they are more than valuesMax characters.
+const enough = utf8.UTFMax * valuesMax
 
 // squeezed has one blank between the words of a text.
 func squeezed(text string) string { return strings.Join(strings.Fields(text), " ") }
 
 // paragraph is the first lines that stand together.
-func paragraph(lines []string) []string {
-	blank := func(line string) bool { return strings.TrimSpace(line) == "" }
-	for len(lines) > 0 && blank(lines[0]) {
-		lines = lines[1:]
+func paragraph(text string) (said string) {
+	for line := range strings.Lines(text) {
+		if line = squeezed(line); line == "" && said != "" || len(said) > enough || frame.MatchString(line) || heading.MatchString(line) {
+			break
+		}
+		said = joined(said, line)
 	}
-	if end := slices.IndexFunc(lines, blank); end >= 0 {
-		return lines[:end]
-	}
-	return lines
+	return said
 }
 
-// differing are the marked lines of a diff that lines begin with. What is equal in it is indented further than the marks.
-func differing(lines []string) (marked []string) {
+// differing are the marked lines of a diff that a text begins with. What is equal in it is indented further than the marks.
+func differing(text string) (said string) {
 	indent := func(line string) int {
 		return strings.IndexFunc(line, func(r rune) bool { return !unicode.IsSpace(r) })
 	}
-	least := math.MaxInt
-	for _, line := range lines {
+	least := len(text)
+	for line := range strings.Lines(text) {
 		if at := indent(line); at >= 0 {
 			least = min(least, at)
 		}
 	}
-	for _, line := range lines {
-		switch {
-		case indent(line) != least, legend.MatchString(squeezed(line)):
-		case line[least] == '-', line[least] == '+':
-			marked = append(marked, line)
-		default:
-			return marked
+	for line := range strings.Lines(text) {
+		if indent(line) != least {
+			continue
 		}
+		if line = squeezed(line); legend.MatchString(line) {
+			continue
+		}
+		if line[0] != '-' && line[0] != '+' || len(said) > enough || heading.MatchString(line) {
+			break
+		}
+		said = joined(said, line)
 	}
-	return marked
+	return said
 }
 
 // joined is the parts with a blank between those that are not empty.
