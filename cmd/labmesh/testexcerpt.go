@@ -18,6 +18,9 @@ const (
 
 var stackBegins = regexp.MustCompile(`\n(goroutine \d+ |(Current thread|Thread) 0x)`)
 
+// ginkgoSpec ends the stack of a spec. The test that runs it only waits.
+var ginkgoSpec = regexp.MustCompile(`\ncreated by \S+/ginkgo/\S+\.runNode\n`)
+
 // excerpt is the part of a test's message that says most: what the test has printed must not push out where it failed.
 func excerpt(text, test string, v labmesh.TestVerdict) string {
 	if v == labmesh.TestCrashed || v == labmesh.TestTimeout {
@@ -61,6 +64,9 @@ func withOneStack(text, test string, v labmesh.TestVerdict) string {
 	own := slices.IndexFunc(stacks, func(stack string) bool {
 		return strings.HasPrefix(stack, "Current thread") || v == labmesh.TestTimeout && strings.Contains(stack, function)
 	})
+	if spec := slices.IndexFunc(stacks, ginkgoSpec.MatchString); spec >= 0 && v == labmesh.TestTimeout {
+		own = spec
+	}
 	lines := strings.Split(stacks[max(own, 0)], "\n")
 	lines = lines[:min(len(lines), stackLines)]
 	if more := strings.Count(text[first[0]:], "\n") - len(lines); more > 0 {
