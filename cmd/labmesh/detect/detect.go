@@ -39,7 +39,7 @@ func detect(targets []target, args []string) (suiterun.Framework, error) {
 			}
 			switch {
 			case of != "":
-			case hasFiles(t.abs, ".go"):
+			case hasFiles(t.abs, ".go"), t.all && !setupOf(t.abs).found:
 				untestedGo = t.word
 				continue
 			case setupOf(t.abs).found, forPytest(args) && hasFiles(t.abs, ".py"):

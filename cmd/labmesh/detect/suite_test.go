@@ -112,6 +112,7 @@ func TestWhatTheTestsAreIsFoundOut(t *testing.T) {
 		{words: []string{"mod/bare", "mod/sub"}, framework: "go", root: "mod", paths: []string{"./bare", "./sub"}},
 		{words: []string{"mod/bare"}, wrong: "neither Python nor Go tests"},
 		{words: []string{"git/pkg", "git/none"}, wrong: "neither Python nor Go tests"},
+		{words: []string{"git/pkg", "git/none/..."}, framework: "go", root: "git", paths: []string{"./pkg", "./none/..."}},
 		{words: []string{"work/a", "work/b/..."}, framework: "go", root: "work", paths: []string{"./a", "./b/..."}},
 		{words: []string{"work/c"}, framework: "go", root: "work/c", paths: []string{"."}},
 		{words: []string{"plain/tests"}, framework: "pytest", root: "plain/tests", paths: []string{"."}},
