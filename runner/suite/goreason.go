@@ -40,8 +40,9 @@ func (s goSources) line(path, number string) string {
 
 // reasonFirst has the output of a test that did not pass begin with why: the first line that a check has written, or else the last
 // that is not known to be a mere log, or else its last words. A test may have printed much before.
-// Secrets are hidden in that line before it is cut.
+// Secrets are hidden first: nobody would know a part of one.
 func (s goSources) reasonFirst(dir, text string, secrets map[string]string) string {
+	text = output.NewRedactor(secrets).String(text)
 	from, own, logged := -1, false, -1
 	for _, m := range goLogged.FindAllStringSubmatchIndex(text, -1) {
 		source := s.line(filepath.Join(dir, text[m[2]:m[3]]), text[m[4]:m[5]])
@@ -62,5 +63,5 @@ func (s goSources) reasonFirst(dir, text string, secrets map[string]string) stri
 	if from == 0 || !own && strings.Contains(text, "WARNING: DATA RACE") {
 		return text
 	}
-	return junit.Reason(output.NewRedactor(secrets).String(text[from:])) + "\n\n" + text
+	return junit.Reason(text[from:]) + "\n\n" + text
 }

@@ -284,7 +284,7 @@ func (s *goSession) conclude(exit process.Exit, err error) (alone []string) {
 		return s.crashedTogether(under, exit, err)
 	}
 	s.release()
-	why := s.c.explained(s.said.why())
+	why := output.NewRedactor(s.c.a.Secrets).String(s.c.explained(s.said.why())) // before a line is taken from it
 	if s.ended > 0 && (exit.Code != 0 || exit.Signal != 0) && !s.passed && (s.bad == 0 || s.said.fell != "") {
 		what := "its tests passed, and then it failed: " + ending(exit, err) + afterColon(afterTests(why))
 		if s.bad > 0 {

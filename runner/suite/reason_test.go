@@ -35,10 +35,11 @@ func TestTheReasonOfAGoTestIsNoLineOfItsLog(t *testing.T) {
 
 func TestAReasonThatIsCutHasNoPartOfASecret(t *testing.T) {
 	t.Parallel()
-	secrets := map[string]string{"KEY": strings.Repeat("Z", 700)}
-	got := goSources{}.reasonFirst(t.TempDir(), "noise\n    a_test.go:2: refused:\n        "+secrets["KEY"], secrets)
-	if reason := junit.Reason(got); reason != "a_test.go:2: refused: [secret KEY]" {
-		t.Errorf("the reason is %q", reason)
+	secrets := map[string]string{"KEY": strings.Repeat("Z", 700), "LINES": "YYYY\nYYYY\nZZZ"}
+	for _, text := range []string{"noise\n    a_test.go:2: refused:\n        " + secrets["KEY"], "noise\n" + secrets["LINES"]} {
+		if reason := junit.Reason(goSources{}.reasonFirst(t.TempDir(), text, secrets)); !strings.Contains(reason, "[secret ") || strings.Contains(reason, "Z") {
+			t.Errorf("the reason is %q", reason)
+		}
 	}
 }
 
