@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"encoding/xml"
+	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -139,23 +140,33 @@ func oneVerdict(t testing.TB, n *lab.Node, rep suiteReport, tests int) {
 
 const segfault = "import os, signal\n\ndef test_before():\n    pass\n\ndef test_dies():\n    os.kill(os.getpid(), signal.SIGSEGV)\n\ndef test_after():\n    pass\n"
 
+// heldBack is a conftest.py by which the tests of one worker wait until a file is there.
+const heldBack = `import os, time
+
+def pytest_runtest_setup():
+    while os.environ["LABMESH_WORKER_ID"] == %q and not os.path.exists(%q):
+        time.sleep(0.05)
+`
+
 // A suite with a test that takes its interpreter with it, while a worker is
 // killed: each test has exactly one verdict, and the guilty one is named.
 func TestEachTestOfASuiteHasOneVerdict(t *testing.T) {
 	t.Parallel()
 	pythonFor(t, "pytest")
 	m := start(t, lab.Config{Nodes: 3, Slots: 1})
-	dir := t.TempDir()
-	sleepers(t, dir, 12, 40, 6, map[string]string{"test_zz.py": segfault}) // files enough for all three to begin at once
+	dir, gate := t.TempDir(), filepath.Join(t.TempDir(), "killed")
+	held := fmt.Sprintf(heldBack, m.Nodes[0].Worker(), gate)                                    // on a busy machine it would run all before another has begun
+	sleepers(t, dir, 12, 40, 6, map[string]string{"test_zz.py": segfault, "conftest.py": held}) // files enough for all three to begin at once
 	report := filepath.Join(t.TempDir(), "junit.xml")
 	killed := make(chan error, 1)
 	go func() {
-		killed <- lab.Until(within(t, time.Minute), func() bool { // on a busy machine a worker may come too late to get a test
+		err := lab.Until(within(t, time.Minute), func() bool { // on a busy machine a worker may come too late to get a test
 			return slices.ContainsFunc(m.Nodes[1:], func(victim *lab.Node) bool { // it has recorded something, and has more to do
 				reply, err := m.Nodes[0].Client().Query(t.Context(), api.QueryRequest{SQL: "SELECT count(*) FROM test_results WHERE worker_id = '" + string(victim.Worker()) + "'"})
 				return err == nil && len(reply.Rows) == 1 && fmt.Sprint(reply.Rows[0][0]) != "0" && victim.Kill() == nil
 			})
 		})
+		killed <- errors.Join(err, os.WriteFile(gate, nil, 0o600))
 	}()
 	rep := suiteRun(t, m.Nodes[0], dir, 1, "--junit", report)
 	must.Do(t, <-killed)
