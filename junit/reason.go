@@ -146,6 +146,9 @@ func ofOthers(text string) string {
 		return said[1] + " " + withValues(said[2])
 	}
 	if said := googleSays.FindStringSubmatch(text); said != nil {
+		if why, by := strings.CutPrefix(said[2], "Failed\n"); by { // of FAIL() << why
+			said[2] = "Failed " + why
+		}
 		return strings.TrimPrefix(said[1]+": "+withValues(said[2]), ": ")
 	}
 	if said := catchSays.FindStringSubmatch(text); said != nil {

@@ -12,7 +12,7 @@ const valuesMax = 200
 
 var (
 	// announces is the first line of a check that has its values below, as Node, Jest, AssertJ, PHPUnit, GoogleTest and Rust write it.
-	announces = regexp.MustCompile(`^(\w*Error[^:]*: )?(Expect(ed|ing)\b.*:$|(expect|assert\.\w+)\(|Failed( asserting that two |$)|assertion .left .. right. failed$)`)
+	announces = regexp.MustCompile(`^(\w*Error[^:]*: )?(Expect(ed|ing)\b.*:$|(expect|assert\.\w+)\(|Failed asserting that two |assertion .left .. right. failed$)`)
 	compared  = regexp.MustCompile(`\A[ \t]*(?i:got|actual|expected|but)\b[\w ]*:`)                                                  // begins the line below such a one
 	legend    = regexp.MustCompile(`^([-+] (Expected|Received|actual|expected)( [-+] \w+)?|(---|\+\+\+) \S+|@@ .*@@.*|diff .*|-+)$`) // of a diff
 
