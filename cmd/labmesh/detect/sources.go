@@ -181,7 +181,8 @@ func sourcesOf(root, below string) (dirs []string, found bool) {
 		return nil, false
 	}
 	dirs = append(named(dir, texts, sourceSigns...), slices.DeleteFunc(named(dir, texts, looseSigns...), func(at string) bool {
-		return isFile(filepath.Join(at, "__init__.py")) && filepath.Base(at) != "src" // that one has it by mistake
+		return isFile(at) || // the source of an extension
+			isFile(filepath.Join(at, "__init__.py")) && filepath.Base(at) != "src" // that one has it by mistake
 	})...)
 	if !holds(filepath.Join(dir, "src", "__init__.py"), "") {
 		dirs = append(dirs, filepath.Join(dir, "src")) // where all tools look that are not told otherwise

@@ -177,6 +177,7 @@ func TestWhereAProjectHasItsPackages(t *testing.T) {
 		"a setting of towncrier": {map[string]string{"pyproject.toml": "[project]\n[tool.towncrier]\npackage_dir = 'src/a'\n", "src/a/__init__.py": ""}, "src"},
 		"packages with a slash":  {map[string]string{"pyproject.toml": "[project]\n[tool.setuptools]\npackages = ['a/b']\n", "a/__init__.py": ""}, "src"},
 		"a stray __init__.py":    {map[string]string{"setup.py": "setup(package_dir={'': 'app'})", "app/__init__.py": ""}, "app src"},
+		"sources of a module":    {map[string]string{"setup.py": "setup(ext_modules=[Extension('a',\n  sources=['src/a.c'])])", "src/a.c": ""}, "src"},
 		"no project":             {map[string]string{"a.py": ""}, ""},
 	} {
 		root := tree(t, c.files)
