@@ -71,3 +71,25 @@ func TestTheRunsThatAreMeant(t *testing.T) {
 		}
 	}
 }
+
+func TestFailuresCountForTheFilesThatAReportCallsOtherwise(t *testing.T) {
+	t.Parallel()
+	files := []suite.Case{{File: "t/a.js"}, {File: "t/b.js"}, {File: "t/c.js"}}
+	passed, failed, failedBefore := lastRun{at: 10}, lastRun{failed: true, at: 10}, lastRun{failed: true, at: 5}
+	for want, last := range map[string]map[suiteCase]lastRun{
+		"t/a.js":        {{file: "a.js"}: failed, {file: "t/a.js"}: {at: 5}, {file: "b.js"}: passed, {file: "u/c.js"}: failed},
+		"t/b.js":        {{file: "b.js"}: passed, {file: "t/b.js"}: failedBefore},
+		"t/b.js t/c.js": {{file: "t/a.js"}: passed, {file: "t/b.js"}: {at: 5}, {file: "pay.Cart"}: failed},
+		"":              {{file: "t/a.js"}: passed, {file: "pay.Cart"}: passed, {file: "a.js"}: failedBefore},
+	} {
+		p := past{last: last}
+		p.attribute(files)
+		var got []string
+		for _, f := range (&Choice{LastFailed: true, OrNone: true}).pick(files, &p, "") {
+			got = append(got, f.File)
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("%q, want %s", got, want)
+		}
+	}
+}

@@ -45,6 +45,40 @@ func (p *past) of(c *suite.Case) (failed, known bool) {
 	}
 }
 
+// attribute gives the files of a command what their reports have called otherwise. Playwright names a file by the end of its path.
+// A failure under another name, as that of a class, may be of any file that has not run since.
+func (p *past) attribute(files []suite.Case) {
+	given, kinds := map[string]bool{}, map[string]bool{}
+	for _, f := range files {
+		given[f.File], kinds[path.Ext(f.File)] = true, path.Ext(f.File) != ""
+	}
+	others := map[string]lastRun{}
+	var stray lastRun
+	for one, last := range p.last {
+		switch {
+		case one.name != "" || given[one.file]:
+		case kinds[path.Ext(one.file)]:
+			others[one.file] = last
+		case last.failed && last.at > stray.at:
+			stray = last
+		}
+	}
+	for _, f := range files {
+		own := p.last[suiteCase{file: f.File}]
+		for end, more := f.File, true; more; _, end, more = strings.Cut(end, "/") {
+			if last := others[end]; last.at > own.at && !own.failed { // it may be another file, whose pass excuses nothing
+				own = last
+			}
+		}
+		if stray.at > own.at {
+			own = stray
+		}
+		if own.at > 0 {
+			p.last[suiteCase{file: f.File}] = own
+		}
+	}
+}
+
 // Questions about earlier runs of a suite's repository. Each test is told of once: by its newest run.
 const (
 	pastRuns = `SELECT any_value(t.labels->>'branch'), any_value(t.submitted_by), suite, epoch(now()::TIMESTAMP) - epoch(max(time)) AS ago
@@ -75,6 +109,9 @@ func (e *earlierRuns) past(cases []suite.Case) (p past, err error) {
 	p.last = map[suiteCase]lastRun{}
 	if err := e.readLast(p.last, e.cfg.own(only)+recent); err != nil {
 		return p, err
+	}
+	if e.cfg.Framework == Command {
+		p.attribute(cases)
 	}
 	unknown := slices.DeleteFunc(slices.Clone(cases), func(c suite.Case) bool { _, known := p.of(&c); return known })
 	if recent != "" && len(unknown) > 0 {
