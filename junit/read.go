@@ -43,6 +43,8 @@ type Result struct {
 	Message string // of a failure, an error or a skip, with its text
 
 	Properties []Property
+
+	printed string // the end of the message, where that is what the test printed
 }
 
 // Read hands the test cases of a report to f, in order. Of a report that is cut
@@ -274,7 +276,7 @@ func (p *parser) end(t xml.EndElement) {
 	case "testcase":
 		if p.open != nil && p.depth == p.at {
 			if p.open.Verdict.Bad() && !p.worded { // CTest and others have the reason in what was printed
-				p.open.Message = strings.TrimSpace(p.open.Message + "\n" + p.output)
+				p.open.Message, p.open.printed = strings.TrimSpace(p.open.Message+"\n"+p.output), p.output
 			}
 			if p.open.Verdict.Bad() && p.known {
 				p.open.Verdict = labmesh.TestXFailed
@@ -296,6 +298,7 @@ func (p *parser) end(t xml.EndElement) {
 func (p *parser) said(text string) {
 	p.into = nil
 	if p.prints {
+		p.open.Properties = WithAttachments(p.open.Properties, text)
 		if p.prints = false; len(p.output) < textMax {
 			p.output = strings.TrimSpace(p.output + "\n" + text)
 		}
@@ -305,10 +308,7 @@ func (p *parser) said(text string) {
 		p.head, text = "", rest // PHPUnit says which test it is, and then why
 	}
 	p.worded = p.worded || text != ""
-	if head := strings.TrimSpace(p.head); !strings.HasPrefix(text, head) { // some tools say it twice
-		text = strings.TrimSpace(head + "\n" + text)
-	}
-	if p.open.Message != "" && text != "" {
+	if text = message(p.head, text); p.open.Message != "" && text != "" {
 		p.open.Message += "\n"
 	}
 	if len(p.open.Message) < textMax {

@@ -26,6 +26,9 @@ var (
 	googleSays = regexp.MustCompile(`\A(?:(\S+\.c\w*:\d+)|unknown file)\n((?s).+)`)
 	javaSays   = regexp.MustCompile(`\A(.+)\n((?:\w+\.)+[\w$]+Exception: (.+))`)
 	catchSays  = regexp.MustCompile(`\A(?:.*\n)?FAILED:\n((?s).*?)\nat (\S+:\d+)`)
+	boostSays  = regexp.MustCompile(`\A(?:ASSERTION FAILURE:\n- file *: (.+)\n- line *: (\d+)\n- message: |UNCAUGHT EXCEPTION:\n(?:.*\n)*?EXCEPTION STACK TRACE: -+\n)(.+)`)
+	miniSays   = regexp.MustCompile(`\AFailure:\n.* \[(\S+:\d+)\]:\n((?s).+)`)
+	tapSays    = regexp.MustCompile(`\A---\n((?: +\w+:.*\n(?: +.*\n)*?)+?) +(?:at:|stack:|\.\.\.)`)
 	traceback  = "Traceback (most recent call last):\n"
 	takenDown  = "\nin teardown: "
 )
@@ -159,6 +162,15 @@ func ofOthers(text string) string {
 	}
 	if said := batsSays.FindStringSubmatch("\n" + text); said != nil {
 		return said[1]
+	}
+	if said := boostSays.FindStringSubmatch(text); said != nil {
+		return strings.TrimPrefix(said[1]+":"+said[2]+": "+said[3], ":: ")
+	}
+	if said := miniSays.FindStringSubmatch(text); said != nil {
+		return joined(said[1]+":", inLine(said[2]))
+	}
+	if said := tapSays.FindStringSubmatch(text); said != nil {
+		return inLine(said[1])
 	}
 	return ""
 }

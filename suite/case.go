@@ -163,6 +163,9 @@ type Run struct {
 func runOf(tc labmesh.TestCase, src Source) Run {
 	run := Run{TestCase: tc, Source: src}
 	run.Message, run.Properties = junit.CutAppendix(tc.Message)
+	if tc.Verdict.Bad() { // what it printed is in its message
+		run.Properties = junit.WithAttachments(run.Properties, run.Message)
+	}
 	return run
 }
 

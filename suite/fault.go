@@ -28,6 +28,9 @@ var ofCheck = regexp.MustCompile(`(?i)assert|\bexpect|^failed$`)
 // address is that of an object, which is another in each process.
 var address = regexp.MustCompile(`(at|\|) 0x[0-9a-f]{6,}>`)
 
+// incidental is what differs between the messages of tests that fail alike: lines of a stack or of quoted source, times and addresses.
+var incidental = regexp.MustCompile(`(?m)^[ \t]*(at |❯ |# |\.\.\. \d|>? *\d* ?\| |\S+:\d+\S*( in .*)?$).*|\d+([.:]\d+)+|\d+ ?ms\b|0x[0-9a-f]+`)
+
 // notImported is the reason where the same is missing for all that import it.
 var notImported = regexp.MustCompile(`^(ModuleNotFound|Import)Error: `)
 
@@ -45,7 +48,7 @@ func Faults(results []Result, which func(*Result) bool) (faults []Fault) {
 		if reason == "" && hold[work(r.Case.File, r.Case.Name, "")] {
 			continue // what is in it has said why
 		}
-		at := string(r.Verdict) + "\n" + cause(r, reason)
+		at := string(r.Verdict) + "\n" + cause(r, reason) + gist(r)
 		if reason == "" {
 			at = "\n" + r.Case.ID
 		}
@@ -76,6 +79,16 @@ func cause(r *Result, reason string) string {
 		return chance.ReplaceAllString(own.Replace(reason), "#") + "\n" + at
 	}
 	return address.ReplaceAllString(reason, "#") + "\n" + at
+}
+
+// gist is all that a failure of a command says, but for what is its own; "" for others. Of an unknown program the reason is a guess.
+func gist(r *Result) string {
+	last := r.Last()
+	if last.Framework != "junit" || !r.Verdict.Bad() || raisedAt(last.Message) != "" {
+		return ""
+	}
+	words := " " + strings.Join(strings.Fields(incidental.ReplaceAllString(last.Message, "")), " ") + " "
+	return strings.ReplaceAll(words, " "+r.Case.Name[strings.LastIndexByte(r.Case.Name, ':')+1:]+" ", " ")
 }
 
 // Uncollected sorts the files that could not be collected in the same way.

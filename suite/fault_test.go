@@ -133,3 +133,31 @@ func TestAFailureAfterTheFileWasPartedIsFound(t *testing.T) {
 		}
 	}
 }
+
+func TestFailuresOfACommandAreOneFaultOnlyWhereTheySayTheSame(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		x, y string
+		want int
+	}{
+		{"starting\n2 is not 3", "starting\nno luck", 2},
+		{"timed out\nwaiting for #a", "timed out\nwaiting for #b", 2},
+		{"no database\n[ RUN ] x\n12:00:01 gave up after 31 ms", "no database\n[ RUN ] y\n12:00:02 gave up after 9 ms", 1},
+		{"Error: refused\n> 3 | it('a')\n    |  ^\n  at t (a.js:3:1)", "Error: refused\n> 9 | it('b')\n    |     ^\n  at u (a.js:9:1)", 1},
+	} {
+		if got := suite.Faults(ended("junit", "a::x failed "+c.x, "a::y failed "+c.y), (*suite.Result).Bad); len(got) != c.want {
+			t.Errorf("%q: %s, want %d", c.x, faults(got), c.want)
+		}
+	}
+}
+
+func TestWhatASkipNamesAndItsWorkerHasIsKnown(t *testing.T) {
+	t.Parallel()
+	results := ended("pytest", "a::x skipped requires Postgres", "a::y skipped needs dot", "a::z failed no gcc")
+	for i := range results {
+		results[i].Runs[0].Worker = "w"
+	}
+	if got := suite.Had([]suite.List{{By: "w", Has: []string{"gcc", "postgres"}}, {By: "other", Has: []string{"dot"}}}, results); fmt.Sprint(got) != "[postgres]" {
+		t.Errorf("%q", got)
+	}
+}

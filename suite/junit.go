@@ -54,7 +54,7 @@ func (r Report) junitCase(res *Result) junit.Case {
 	class, name := r.address(res.Case, last.Framework)
 	c := junit.Case{Name: junit.Text(cmp.Or(name, res.Case.ID)), Class: junit.Text(class), Time: junit.Seconds(last.Seconds)}
 	if last.Task != "" {
-		c.Properties = r.properties(last)
+		c.Properties, c.Stdout = r.properties(last), junit.Attaching(last.Properties)
 	}
 	bad := res.Verdict.Bad()
 	switch {

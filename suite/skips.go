@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"cmp"
 	"maps"
 	"regexp"
 	"slices"
@@ -198,6 +199,29 @@ func (m *machine) exceeds(other *machine, reason string) bool {
 	return beyond(m.traits, other.traits) || other.python > 0 && m.python > other.python && namesPython.MatchString(reason) ||
 		m.plugsMore(other) && noPlugin.MatchString(reason) ||
 		slices.ContainsFunc(word.FindAllString(strings.ToLower(reason), -1), func(name string) bool { return m.has[name] && !other.has[name] })
+}
+
+// Had are the modules and programs that reasons of skips name, and that the worker which skipped has: something else is meant, as a
+// server by "needs postgres".
+func Had(lists []List, results []Result) []string {
+	named := map[labmesh.WorkerID]map[string]bool{}
+	for i := range results {
+		if r := &results[i]; r.Verdict == labmesh.TestSkipped {
+			by := cmp.Or(r.Last().Worker, r.Case.Home)
+			if named[by] == nil {
+				named[by] = map[string]bool{}
+			}
+			named[by][cmp.Or(r.Case.Skipped, r.Last().Message)] = true
+		}
+	}
+	var had []string
+	for _, l := range lists {
+		reasons := strings.Join(slices.Collect(maps.Keys(named[l.By])), "\n")
+		words := setOf(word.FindAllString(strings.ToLower(reasons), -1))
+		had = append(had, slices.DeleteFunc(slices.Clone(l.Has), func(name string) bool { return !words[name] })...)
+	}
+	slices.Sort(had)
+	return slices.Compact(had)
 }
 
 // giveUp leaves the cases of a chunk as they were, and those that wait for its worker, if nothing says that they would run there.

@@ -41,6 +41,7 @@ type commandRun struct {
 	bad     int                // verdicts before it
 	names   map[[2]string]int  // how many cases had one, by file and name
 	seconds map[string]float64 // that its cases took, by file
+	bun     bunFailures        // nil until they are needed
 }
 
 // command runs a chunk of a suite of any program that writes JUnit XML.
@@ -211,12 +212,16 @@ func (c *commandRun) readReport() (seen map[string]bool, err error) {
 			return seen, err
 		}
 	}
-	log := span(output.Stdout, c.from[0], c.a.Output.Size(output.Stdout))
+	log, hide := span(output.Stdout, c.from[0], c.a.Output.Size(output.Stdout)), output.NewRedactor(c.a.Secrets)
 	return seen, readReports(kept, func(t junit.Result) {
 		v := c.caseOf(t)
-		switch {
+		switch why := t.Why(hide.String); {
+		case why != "":
+			v.message = why + "\n" + v.message
 		case v.verdict.Bad() && v.message == "":
 			v.message = c.mentions(t.Name)
+		case v.verdict.Bad() && onlyAType.MatchString(v.message):
+			v.message = cmp.Or(c.bunSays(t.Name), v.message)
 		case v.verdict.Bad() && v.name == "":
 			v.message = strings.TrimSpace(c.fileSays(t.Name) + "\n" + v.message)
 		}
@@ -234,6 +239,11 @@ func (c *commandRun) readReport() (seen map[string]bool, err error) {
 func (c *commandRun) caseOf(t junit.Result) verdict {
 	t.Class, t.Name = c.dir.fromRoot(t.Class), c.dir.fromRoot(t.Name)
 	v := verdict{file: c.fileOf(t), name: t.Name, verdict: t.Verdict, seconds: t.Seconds, message: t.Message, properties: t.Properties}
+	for i, p := range v.properties {
+		if p.Name == junit.Attachment {
+			v.properties[i].Value = junit.Text(c.attached(string(p.Value)))
+		}
+	}
 	switch {
 	case t.Class == "test" && slices.Contains(c.files, t.Name): // a file as a whole, as Node has it
 		v.file, v.name = t.Name, ""
@@ -241,6 +251,17 @@ func (c *commandRun) caseOf(t junit.Result) verdict {
 		v.name = t.Class + "::" + t.Name
 	}
 	return v
+}
+
+// attached is a file that a report attaches, as seen from the root where it is below that. Tools name it from there, or from the report.
+func (c *commandRun) attached(name string) string {
+	for _, from := range []string{"", filepath.Dir(c.report), c.report} {
+		rel := c.dir.fromRoot(filepath.Join(from, name))
+		if _, err := os.Lstat(filepath.Join(c.dir.path, rel)); err == nil && filepath.IsLocal(rel) {
+			return filepath.ToSlash(rel)
+		}
+	}
+	return name
 }
 
 // numbered tells cases apart that have one name in a report, as those of one test with several parameters or in several

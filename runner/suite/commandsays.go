@@ -41,6 +41,15 @@ func (c *commandRun) mentions(test string) string {
 	return strings.Join(lines[max(len(lines)-most, 0):], "\n")
 }
 
+// bunSays is what Bun has printed of the next failure of a test with this name; "" for another program.
+func (c *commandRun) bunSays(test string) string {
+	const within = 16 << 20
+	if c.bun == nil {
+		c.bun = readBun(c.printedSince(output.Stderr, c.from[1], within))
+	}
+	return c.bun.take(test)
+}
+
 // printedSince is the end of what was printed to a stream after an offset.
 func (c *chunk) printedSince(s output.Stream, from, most int64) string {
 	r := c.a.Output.Open(context.Background(), output.Query{Stream: s, Offset: max(from, c.a.Output.Size(s)-most)})

@@ -145,6 +145,7 @@ type Report struct {
 	Part        bool     // one of several parts of the suite was asked for
 	Spared      bool     // the suite has tests, and none is in the part that was asked for
 	Unrun       []string `json:",omitempty"` // see [suite.List]
+	Had         []string `json:",omitempty"` // see [suite.Had]
 	Chunks      int
 	Workers     map[labmesh.WorkerID]Share
 	History     int   // cases whose time was known before

@@ -398,7 +398,7 @@ func (r *runner) report() *Report {
 		rep.Spared = rep.Part && r.queue.Counts().Total == 0 &&
 			(len(r.cfg.Files) > 0 || slices.ContainsFunc(r.others.lists, func(l suite.List) bool { return len(l.Cases) > 0 }))
 		rep.Results, rep.Counts = r.queue.Final()
-		rep.Stopped = r.queue.Stopped()
+		rep.Stopped, rep.Had = r.queue.Stopped(), suite.Had(r.others.lists, rep.Results)
 	}
 	if at := slices.IndexFunc(r.others.lists, func(l suite.List) bool { return len(l.Unrun) > 0 }); at >= 0 {
 		rep.Unrun = r.others.lists[at].Unrun

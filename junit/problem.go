@@ -1,0 +1,64 @@
+package junit
+
+import (
+	"regexp"
+	"strings"
+)
+
+// A failure in a report has a head, which is its message or type, and a text. Tools fill them as they please.
+
+var (
+	// idleHead says no more than that something failed.
+	idleHead = regexp.MustCompile(`(?i)^(fail(ed|ure)|error|(unexpected )?exception|none|\d+ assertion\(s\) failed\.)$`)
+	// howItEnded is the head that CTest gives a test whose program did not end by itself.
+	howItEnded = regexp.MustCompile(`(?i)^(timeout|segfault|illegal|numerical|subprocess \w+)$`)
+
+	nodeCause = regexp.MustCompile(`(?s)\A\[?Error \[ERR_TEST_FAILURE\]: .*?\n  cause: (\w*(?:Error|Exception)\b.*)\n\}\z`)
+	ofNode    = regexp.MustCompile(`\n +at (?:async )?(?:.*\()?(?:node:[^\s)]+|<anonymous>|index \d+)\)?`) // a frame of its own
+	// titled begins a text of Playwright: the place and the name of the test, and perhaps a rule.
+	titled = regexp.MustCompile(`\A(?:\[[^\n]*\] › )?\S+:\d+:\d+ › .*\n\n`)
+
+	// complains is a line in which a program or a library of checks says what is wrong.
+	complains = regexp.MustCompile(`(?m)^.*(?:\S[:(]\d+\)?: (?:Failure$|FAILED:|(?:FATAL )?ERROR:)|[Aa]ssertion .*failed|(?:Error|Exception|\berror|\bERROR|\bFATAL|\bwhat\(\)):).*$`)
+)
+
+// message is the head and the text of a failure as one, with nothing said twice.
+func message(head, text string) string {
+	head = strings.TrimSpace(head)
+	if m := nodeCause.FindStringSubmatch(text); m != nil {
+		return strings.ReplaceAll(ofNode.ReplaceAllString(m[1], ""), "\n  ", "\n")
+	}
+	if title := titled.FindString(text); title != "" {
+		return strings.TrimSpace(unindented(text[len(title):]))
+	}
+	cut, shortened := strings.CutSuffix(head, "...")
+	if strings.HasPrefix(text, strings.TrimPrefix(head, "Uncaught ")) || text != "" && idleHead.MatchString(head) || shortened && strings.Contains(text, cut) {
+		return text
+	}
+	return strings.TrimSpace(head + "\n" + text)
+}
+
+// Why is the line that says why a case failed whose report has that only in what it printed, as those of CTest and Meson: the first
+// complaint, or else its last words. It is "" where the message begins with the reason. Hide gets the output before any is cut off.
+func (r *Result) Why(hide func(string) string) string {
+	head := strings.TrimSpace(strings.TrimSuffix(r.Message, r.printed))
+	ended := howItEnded.MatchString(head)
+	if r.printed == "" || head != "" && !ended && !idleHead.MatchString(head) {
+		return ""
+	}
+	output, why := Text(hide(r.printed)).Plain(), ""
+	if at := complains.FindStringIndex(output); at != nil {
+		if why = inLine(output[at[0]:at[1]]); strings.HasSuffix(why, ":") || strings.HasSuffix(why, ": Failure") {
+			why = joined(why, inLine(output[at[1]:]))
+		}
+	} else if len(r.printed) < textMax { // else its end was not read
+		why = inLine(output[strings.LastIndexByte(output, '\n')+1:])
+	}
+	switch {
+	case why == "" || head == "" && why == firstLine(output):
+		return ""
+	case ended:
+		return head + ": " + why
+	}
+	return why
+}

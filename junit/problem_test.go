@@ -1,0 +1,82 @@
+package junit_test
+
+import (
+	"cmp"
+	"html"
+	"strings"
+	"testing"
+
+	"github.com/labmesh/labmesh/internal/must"
+	"github.com/labmesh/labmesh/junit"
+)
+
+// failure is the case of a report with one failure, and what the test printed.
+func failure(t *testing.T, head, text, printed string) (got junit.Result) {
+	t.Helper()
+	report := `<testsuite><testcase name="a"><failure message="` + html.EscapeString(head) + `">` + html.EscapeString(text) + `</failure>` +
+		`<system-out>` + html.EscapeString(printed) + `</system-out></testcase></testsuite>`
+	must.Do(t, junit.Read(strings.NewReader(report), func(r junit.Result) { got = r }))
+	return got
+}
+
+func TestAFailureHasItsReasonWhereverItsToolPutsThat(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ by, head, text, want string }{
+		{"Playwright", "expect(a).toBe(b)", "  a.spec.js:5:1 › sum ─────\n\n    Error: expect(a).toBe(b)\n\n    Expected: 3\n    Received: 2\n\n    > 5 | x", "Error: expect(a).toBe(b) Expected: 3 Received: 2"},
+		{"an older one", "a.spec.js:5:1 sum", "  [webkit] › a.spec.js:5:1 › sum \n\n    Error: no button", "Error: no button"},
+		{"Deno", "Uncaught TypeError: bad", "TypeError: bad\n    at a.ts:1:2", "TypeError: bad"},
+		{"Node", "The input is wrong:'a'", "[Error [ERR_TEST_FAILURE]: x] {\n  code: 1,\n  cause: AssertionError [A]: The input is wrong:\n  \n  'a'\n      at t (a.js:1:2)\n}", "AssertionError [A]: The input is wrong: 'a'"},
+		{"Node, a timeout", "test timed out", "[Error [ERR_TEST_FAILURE]: test timed out] {\n  cause: 'test timed out'\n}", "test timed out"},
+		{"Boost", "failure", "ASSERTION FAILURE:\n- file   : b.cpp\n- line   : 3\n- message: check a==3 has failed [2 != 3]", "b.cpp:3: check a==3 has failed [2 != 3]"},
+		{"Boost, thrown", "unexpected exception", "UNCAUGHT EXCEPTION:\n- line: 0\n\nEXCEPTION STACK TRACE: ---\nstd::runtime_error: no\n---", "std::runtime_error: no"},
+		{"doctest", "exception", "no room", "no room"},
+		{"Criterion", "1 assertion(s) failed.", "c.c:3: a is false.", "c.c:3: a is false."},
+		{"Minitest", "Expected: 3...", "Failure:\ntest_a(A) [a.rb:4]:\nExpected: 3\n  Actual: 2", "a.rb:4: Expected: 3 Actual: 2"},
+		{"Minitest, raised", "KeyError: k...", "Failure:\ntest_a(A) [a.rb:6]:\nKeyError: k\n    a.rb:6:in `test_a'", "a.rb:6: KeyError: k"},
+		{"TAP", "", "---\n  operator: equal\n  expected: 3\n  actual: 2\n  at: a.js:1\n...", "operator: equal expected: 3 actual: 2"},
+		{"busted", "", "a.lua:2: Not equal.\nPassed in:\n2\nExpected:\n3\nstack traceback:\n a.lua:2", "a.lua:2: Not equal. Passed in: 2 Expected: 3"},
+	} {
+		if got := junit.Reason(failure(t, c.head, c.text, "").Message); got != c.want {
+			t.Errorf("%s: %q, want %q", c.by, got, c.want)
+		}
+	}
+}
+
+func TestAFailureOfNodeIsToldOnceAndWithoutNodesOwnFrames(t *testing.T) {
+	t.Parallel()
+	text := "Error [ERR_TEST_FAILURE]: no\n    at new Promise (<anonymous>) {\n  cause: Error: no\n      at t (a.js:7:3)\n      at Test.run (node:internal/test:7:2)\n      at node:a:1:2 {\n    errno: 2\n  }\n}"
+	if got, want := failure(t, "no", text, "").Message, "Error: no\n    at t (a.js:7:3) {\n  errno: 2\n}"; got != want {
+		t.Errorf("%q, want %q", got, want)
+	}
+}
+
+func TestWhatATestPrintedHasItsReasonWhereTheReportHasNone(t *testing.T) {
+	t.Parallel()
+	long := strings.Repeat("s", 300)
+	for _, c := range []struct{ head, text, printed, want string }{
+		{"", "", "starting\nerror: 2 != 3\ncleaning up", "error: 2 != 3"},
+		{"Failed", "", "starting\nno luck", "no luck"},
+		{"Failed", "", "", "Failed"},
+		{"Timeout", "", "starting\nwaiting for a port", "Timeout: waiting for a port"},
+		{"", "", "[ RUN      ] A.Error\na.cc:5: Failure\nValue of: ok\n  Actual: false\n[  FAILED  ] A.Error (0 ms)", "a.cc:5: Failure Value of: ok Actual: false"},
+		{"", "", "Filters: a\na.cpp:5: FAILED:\n  REQUIRE( a == 3 )\n\n====", "a.cpp:5: FAILED: REQUIRE( a == 3 )"},
+		{"", "", "starting\nerror: the key is " + long, "error: the key is hidden"},
+		{"", "", "starting\n" + strings.Repeat("more\n", 20_000), "starting"},
+		{"2 is not 3", "", "error: of the log", "2 is not 3"},
+		{"", "2 is not 3", "error: of the log", "2 is not 3"},
+	} {
+		r := failure(t, c.head, c.text, c.printed)
+		if got := cmp.Or(r.Why(strings.NewReplacer(long, "hidden").Replace), junit.Reason(r.Message)); got != c.want {
+			t.Errorf("%.80q: %q, want %q", c.printed, got, c.want)
+		}
+	}
+}
+
+func TestAttachmentsComeOutAsTheyWentIn(t *testing.T) {
+	t.Parallel()
+	r := failure(t, "no", "", "[[ATTACHMENT|a b.png]]\nsee [[ATTACHMENT|c[1].zip|{\"name\":\"trace\"}]]\n[[ATTACHMENT|a b.png]]")
+	all := append(r.Properties, junit.Property{Name: "other", Value: "d.png"}, junit.Property{Name: junit.Attachment, Value: "two\nlines"})
+	if got, want := junit.Attaching(all), junit.Text("[[ATTACHMENT|a b.png]]\n[[ATTACHMENT|c[1].zip]]\n"); got != want {
+		t.Errorf("%q, want %q", got, want)
+	}
+}

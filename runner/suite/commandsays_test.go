@@ -1,0 +1,72 @@
+package suite
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/must"
+	"github.com/labmesh/labmesh/junit"
+	"github.com/labmesh/labmesh/process"
+	"github.com/labmesh/labmesh/worker"
+)
+
+// reporter is a machine whose programs print to stderr, leave out/a.png and a report, and fail. UP in that leads from it to the root.
+type reporter struct {
+	Machine
+	printed, cases string
+}
+
+func (m reporter) Launch(_ context.Context, a worker.Attempt, p worker.Program) (process.Exit, error) {
+	a.Output.Write("stderr", []byte(m.printed))
+	up, err := filepath.Rel(filepath.Dir(p.Args[0]), a.Work())
+	for file, text := range map[string]string{p.Args[0]: "<testsuite>" + strings.ReplaceAll(m.cases, "UP", up) + "</testsuite>", filepath.Join(a.Work(), "out/a.png"): ""} {
+		if err == nil {
+			err = os.MkdirAll(filepath.Dir(file), 0o700)
+		}
+		if err == nil {
+			err = os.WriteFile(file, []byte(text), 0o600)
+		}
+	}
+	return process.Exit{Code: 1}, err
+}
+
+func reported(t *testing.T, m reporter) []labmesh.TestCase {
+	t.Helper()
+	ch, cases := quietIn(t, t.TempDir(), Config{Command: []string{"tool", "{junit}", "{files}"}, Files: []string{"a"}})
+	must.Do(t, ch.a.Share(ownDir))
+	ch.m, ch.starts = m, starts{}
+	must.Get(ch.command(t.Context()))(t)
+	return *cases
+}
+
+func TestAReasonThatTheReportLacksIsTakenFromTheOutput(t *testing.T) {
+	t.Parallel()
+	typed := func(name string) string {
+		return `<testcase name="` + name + `"><failure type="AssertionError"/></testcase>`
+	}
+	var got []string
+	for _, c := range reported(t, reporter{
+		printed: "error: logged by a test that passes\n(pass) m > ok [1ms]\n3 | expect(2).toBe(3)\n    ^\nerror: expect(received).toBe(expected)\n\nExpected: 3\nReceived: 2\n\n(fail) m > sum [0.5ms]\n" +
+			"TypeError: bad\n\x1b[31m✗\x1b[0m n > sum\n(fail) slow [50.48ms]\n  ^ this test timed out after 50ms.\n\n(fail) m > sum [0.5ms]\n",
+		cases: typed("sum") + typed("sum") + typed("slow") + typed("other") + `<testcase name="ctest"><failure message="Failed"/><system-out>starting&#10;no luck</system-out></testcase>`,
+	}) {
+		got = append(got, junit.Reason(c.Message))
+	}
+	if want := "error: expect(received).toBe(expected) Expected: 3 Received: 2|TypeError: bad|this test timed out after 50ms.|AssertionError|no luck"; strings.Join(got, "|") != want {
+		t.Errorf("%q\nwant %s", got, want)
+	}
+}
+
+func TestAttachmentsAreNamedFromTheRoot(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]junit.Text{"UP/out/a.png": "out/a.png", "./out/a.png": "out/a.png", "https://ex.org/a.png": "https://ex.org/a.png"} {
+		cases := reported(t, reporter{cases: `<testcase name="a"><failure>no</failure><system-out>[[ATTACHMENT|` + name + `]]</system-out></testcase>`})
+		if _, got := junit.CutAppendix(cases[0].Message); len(got) != 1 || got[0] != (junit.Property{Name: junit.Attachment, Value: want}) {
+			t.Errorf("%s: %q", name, got)
+		}
+	}
+}
