@@ -9,7 +9,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -328,17 +327,6 @@ func anchored(root, here, typed string) []string {
 		return []string{sign + "/" + below, typed}
 	}
 	return []string{typed}
-}
-
-// rewrites are options of a project's own by which tests write their expected results anew.
-var rewrites = regexp.MustCompile(`^--?(test\.|force-)?(update|regen|regenerate|rewrite|overwrite|record|accept|bless)([-_][\w-]+)?(=(true|1|all))?$`)
-
-// noteRewritten says that what such an option changes would be lost.
-func (r *testRun) noteRewritten() {
-	words := slices.Concat(r.p.Args, r.p.Command)
-	if at := slices.IndexFunc(words, rewrites.MatchString); at >= 0 && len(r.f.artifacts) == 0 {
-		r.a.note("labmesh: files that %s changes stay on the workers: --artifact PATTERN brings them back", words[at])
-	}
 }
 
 var globQuote = strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`, "{", `\{`)

@@ -163,17 +163,6 @@ func TestArtifactsMayBeNamedByAnyPathIntoTheRoot(t *testing.T) {
 	}
 }
 
-func TestResultsThatTestsRewriteAreSaidToStayThere(t *testing.T) {
-	t.Parallel()
-	for arg, want := range map[string]bool{"-update": true, "--force-regen": true, "--update-goldens": true, "-update=false": false, "--record-mode=none": false, "update": false} {
-		r, notes := runOf("", suiterun.Go, nil)
-		r.p.Args = []string{arg}
-		if r.noteRewritten(); (notes.Len() > 0) != want {
-			t.Errorf("%s: %q", arg, notes)
-		}
-	}
-}
-
 func TestWhatComesBackReplacesNothingOfAPersonsOwn(t *testing.T) {
 	t.Parallel()
 	n := newFakeNode(t)

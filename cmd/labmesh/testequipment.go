@@ -24,12 +24,13 @@ var plainWords = strings.Fields("file test tests data time link users login top 
 type equipment struct {
 	programs []string // the directories of its PATH
 	modules  []string // and those in which its Python finds what was installed
+	there    []string // see [suiterun.Report.Had]
 }
 
-// brings says how workers get a program or module of this machine; "" where it has none of that name.
+// brings says how workers get a program or module of this machine; "" where it has none of that name, or they have.
 func (h equipment) brings(name string, module bool) string {
 	switch {
-	case slices.Contains(plainWords, strings.ToLower(name)):
+	case slices.Contains(plainWords, strings.ToLower(name)), slices.Contains(h.there, strings.ToLower(name)):
 	case slices.ContainsFunc(h.modules, func(dir string) bool { return cmp.Or(present(dir, name), present(dir, strings.ToLower(name))) != "" }):
 		return "Python has it here: --requirements installs it on the workers"
 	case !module && slices.ContainsFunc(h.programs, func(dir string) bool {

@@ -37,6 +37,8 @@ type hinter struct {
 	shown []string
 	stays func(variable string) bool // see [testRun]
 	has   equipment
+
+	brings bool // --artifact was given
 }
 
 func newHinter(s *shipping, stays func(string) bool) *hinter {

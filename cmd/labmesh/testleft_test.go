@@ -93,16 +93,16 @@ func TestSearchPathsInTheProjectGoAlong(t *testing.T) {
 
 func TestASkipForWhatThisMachineHasGetsAHint(t *testing.T) {
 	t.Parallel()
-	root := tree(t, map[string]string{"m.pt": "", "bin/dot": "", "bin/file": "", "site/torch/__init__.py": ""})
+	root := tree(t, map[string]string{"m.pt": "", "bin/dot": "", "bin/file": "", "site/postgres.py": "", "site/torch/__init__.py": ""})
 	must.Do(t, os.Chmod(root+"/bin/dot", 0o700))
 	must.Do(t, os.Chmod(root+"/bin/file", 0o700))
 	for why, want := range map[string]string{
 		"could not import 'torch': No module named 'torch'": "--requirements", "requires torch": "--requirements", "m.pt is missing": "--include m.pt",
 		`exec: "dot": executable file not found in $PATH`: "PATH", "`dot` binary is not installed": "PATH",
-		"No module named 'dot'": "", "requires torch 3 or later": "", "file not found": "", "No module named 'torch.xla'": "",
+		"No module named 'dot'": "", "requires torch 3 or later": "", "file not found": "", "requires postgres": "", "No module named 'torch.xla'": "",
 	} {
 		skipped := suite.Result{Verdict: labmesh.TestSkipped, Runs: []suite.Run{{TestCase: labmesh.TestCase{Message: why}}}}
-		h := hinter{ship: &shipping{root: root, leftOut: []string{"m.pt"}}, here: root, has: equipment{[]string{root + "/bin"}, []string{root + "/site"}}}
+		h := hinter{ship: &shipping{root: root, leftOut: []string{"m.pt"}}, here: root, has: equipment{[]string{root + "/bin"}, []string{root + "/site"}, []string{"postgres"}}}
 		got := h.ofSkips([]suite.Result{skipped, skipped})
 		if len(got) != min(len(want), 1) || !strings.Contains(strings.Join(got, ""), want) {
 			t.Errorf("%s: %q", why, got)

@@ -34,7 +34,8 @@ func (r *testRun) report(rep *suiterun.Report, ok bool, files []brought, covered
 		return a.printJSON(out)
 	}
 	page := page{a: a, rep: rep, width: columns(a.out), hints: newHinter(&f.ship, r.stays)}
-	page.hints.has = r.here
+	page.hints.has, page.hints.brings = r.here, len(f.artifacts) > 0
+	page.hints.has.there = rep.Had
 	bad := suite.Faults(rep.Results, (*suite.Result).Bad)
 	broken := suite.Uncollected(rep.Errors)
 	page.details(bad)
@@ -117,7 +118,13 @@ func (p *page) details(faults []suite.Fault) {
 		if text := strings.TrimSpace(last.Message); text != "" {
 			p.line(excerpt(harmless(text), first.Case.Name, last.Verdict))
 		}
+		if files := attachments(last); p.hints.brings && len(files) > 0 {
+			p.line("attached: " + printable(strings.Join(files, ", ")))
+		}
 		p.hint(last.Message)
+		for _, line := range p.hints.ofWritten(last) {
+			p.advise(line)
+		}
 	}
 }
 

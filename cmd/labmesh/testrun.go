@@ -103,7 +103,7 @@ func (r *testRun) settle(ctx context.Context, cfg *suiterun.Config, project *det
 	for _, name := range project.Built {
 		a.note("labmesh: %s is installed here with compiled modules, so each worker tests what it has installed; --env PYTHONPATH=DIR takes the sources", printable(name))
 	}
-	r.here = equipment{filepath.SplitList(a.getenv("PATH")), project.Packages}
+	r.here = equipment{programs: filepath.SplitList(a.getenv("PATH")), modules: project.Packages}
 	r.stays = func(name string) bool { return staysHere(a, &cfg.Task, name) }
 	r.noteTools(&cfg.Task)
 }
@@ -170,7 +170,7 @@ func (r *testRun) artifacts(ctx context.Context, rep *suiterun.Report) ([]brough
 		ctx = late
 	}
 	files, err := bringArtifacts(ctx, r.a, r.c, rep.Ran, f.wanted(p), orElse(f.artifactsDir, p.Root), f.began)
-	if err != nil {
+	if attachBrought(rep.Results, files, f.artifactsDir); err != nil {
 		r.a.note("labmesh: not all that tests wrote is here: %s", printable(err.Error()))
 	}
 	return files, err
