@@ -2,7 +2,9 @@ package report
 
 import (
 	"path"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -15,7 +17,11 @@ var (
 	pytestAt = regexp.MustCompile(`(?m)^(\S+?\.py):(\d+): `)
 	pythonAt = regexp.MustCompile(`File "([^"\n]+)", line (\d+)`)
 	goAt     = regexp.MustCompile(`(?m)^\s*(\S+?\.go):(\d+)(?::| |$)`)
+	anyAt    = regexp.MustCompile(`(?:file://)?([\w@./+-]+\.(\w+)):(\d+)`)
 )
+
+// compiled are the ends of sources whose tests run as a program, or by a file that builds one.
+var compiled = []string{"c", "cc", "cpp", "cxx", "cu", "rs"}
 
 // place is the file, as seen from the root of the suite, and the line that a failure is of. The line is 0 where its message names
 // none in the files of the test, and the file is "" where the test has none.
@@ -33,8 +39,8 @@ func place(res *suite.Result) (file string, line int) {
 		}
 		return "", 0 // a package is a directory
 	}
-	if path.Ext(own) == "" {
-		return "", 0 // so may be what a command was given
+	if path.Ext(own) != ".py" {
+		return ofCommand(own, message)
 	}
 	for _, form := range []*regexp.Regexp{pytestAt, pythonAt} {
 		for _, m := range form.FindAllStringSubmatch(message, -1) {
@@ -51,6 +57,26 @@ func place(res *suite.Result) (file string, line int) {
 		}
 	}
 	return own, line
+}
+
+// ofCommand is the first line that a message names in the file of its test, or else in a source that is compiled.
+func ofCommand(own, message string) (file string, line int) {
+	for _, m := range anyAt.FindAllStringSubmatch(message, -1) {
+		named := path.Clean(m[1])
+		local := filepath.IsLocal(named)
+		switch longer := strings.HasSuffix(named, "/"+own); {
+		case longer && local: // a report may name a file from the directory of the tests
+			return named, number(m[3])
+		case longer || named == own || path.Base(own) == named:
+			return own, number(m[3])
+		case file == "" && local && slices.Contains(compiled, m[2]):
+			file, line = named, number(m[3])
+		}
+	}
+	if file == "" && path.Ext(own) != "" { // else it may be a directory
+		return own, 0
+	}
+	return file, line
 }
 
 // goFile is a file that a test of a package names, as seen from the root; "" for one that is elsewhere.

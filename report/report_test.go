@@ -151,6 +151,11 @@ func TestFailuresHaveLines(t *testing.T) {
 		{"junit", "", labmesh.TestFailed, "a.py:1: x", ":0"},
 		{"junit", "tests", labmesh.TestFailed, "no line", ":0"},
 		{"junit", "a.test.js", labmesh.TestFailed, "no line", "a.test.js:0"},
+		{"junit", "t/a.test.js", labmesh.TestFailed, "Error: no\n at is (node_modules/x/is.js:3:1)\n at f (file://t/a.test.js:7:2)\n at t/a.test.js:9:2", "t/a.test.js:7"},
+		{"junit", "a.spec.js", labmesh.TestFailed, "Error: no\n at tests/a.spec.js:5:29", "tests/a.spec.js:5"},
+		{"junit", "R/test-a.R", labmesh.TestFailed, "not TRUE ('test-a.R:2')", "R/test-a.R:2"},
+		{"junit", "build/a_test", labmesh.TestFailed, "/usr/src/gtest.cc:9\nt/a.cc:4\nt/a.cc:5", "t/a.cc:4"},
+		{"junit", "Cargo.toml", labmesh.TestFailed, "panicked at src/lib.rs:2:18:", "src/lib.rs:2"},
 	} {
 		res := ended(c.file, "test_x", c.verdict, 1, c.message)
 		res.Runs[0].Framework = c.framework
