@@ -33,6 +33,9 @@ var (
 	takenDown  = "\nin teardown: "
 )
 
+// LastWords ends a line that says how a program ended. What that printed last follows.
+const LastWords = "; its last words:"
+
 // Stated is a line from which Reason takes a reason: for a message that has lost its own by a cut.
 func Stated(reason string) string {
 	const most = 500
@@ -58,7 +61,7 @@ func Reason(message string) string {
 			return reason
 		}
 	}
-	return stamp.ReplaceAllString(withValues(fromFirstLine(text)), "")
+	return strings.TrimSuffix(stamp.ReplaceAllString(withValues(fromFirstLine(text)), ""), LastWords)
 }
 
 // fromFirstLine is a text from the first line on that says something.

@@ -84,10 +84,11 @@ func cause(r *Result, reason string) string {
 // gist is all that a failure of a command says, but for what is its own; "" for others. Of an unknown program the reason is a guess.
 func gist(r *Result) string {
 	last := r.Last()
-	if last.Framework != "junit" || !r.Verdict.Bad() || raisedAt(last.Message) != "" {
+	complained := strings.Index(last.Message, junit.LastWords) > strings.IndexByte(last.Message, '\n') // a line above them says why a file failed
+	if last.Framework != "junit" || !r.Verdict.Bad() || complained || raisedAt(last.Message) != "" {
 		return ""
 	}
-	words := " " + strings.Join(strings.Fields(incidental.ReplaceAllString(last.Message, "")), " ") + " "
+	words := " " + strings.Join(strings.Fields(strings.ReplaceAll(incidental.ReplaceAllString(last.Message, ""), r.Case.File, "")), " ") + " "
 	return strings.ReplaceAll(words, " "+r.Case.Name[strings.LastIndexByte(r.Case.Name, ':')+1:]+" ", " ")
 }
 

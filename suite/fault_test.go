@@ -141,11 +141,13 @@ func TestFailuresOfACommandAreOneFaultOnlyWhereTheySayTheSame(t *testing.T) {
 		want int
 	}{
 		{"starting\n2 is not 3", "starting\nno luck", 2},
+		{"it ended with 1; its last words:\nno licence", "it ended with 1; its last words:\nno room", 2},
+		{"Error: no licence\nit ended with 1; its last words:\none", "Error: no licence\nit ended with 1; its last words:\ntwo", 1},
 		{"timed out\nwaiting for #a", "timed out\nwaiting for #b", 2},
 		{"no database\n[ RUN ] x\n12:00:01 gave up after 31 ms", "no database\n[ RUN ] y\n12:00:02 gave up after 9 ms", 1},
 		{"Error: refused\n> 3 | it('a')\n    |  ^\n  at t (a.js:3:1)", "Error: refused\n> 9 | it('b')\n    |     ^\n  at u (a.js:9:1)", 1},
 	} {
-		if got := suite.Faults(ended("junit", "a::x failed "+c.x, "a::y failed "+c.y), (*suite.Result).Bad); len(got) != c.want {
+		if got := suite.Faults(ended("junit", "t.js::x failed "+c.x, "t.js::y failed "+c.y), (*suite.Result).Bad); len(got) != c.want {
 			t.Errorf("%q: %s, want %d", c.x, faults(got), c.want)
 		}
 	}

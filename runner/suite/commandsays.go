@@ -19,13 +19,17 @@ func (c *commandRun) lastWords() string {
 	return strings.TrimSpace(c.printedSince(output.Stdout, c.from[0], 1500) + "\n" + c.printedSince(output.Stderr, c.from[1], 2000))
 }
 
+// saidLast follows a line that says how this run ended.
+func (c *commandRun) saidLast() string { return junit.LastWords + "\n" + c.lastWords() }
+
 // complaint is a line that says what is wrong, as Jest, interpreters and compilers write it. Ruby's goes on in the next.
-var complaint = regexp.MustCompile(`(?:Test suite failed to run|.*(?:Error|Exception|\berror|\bERROR)(?: ?\[\w+\])?:)\s+.+`)
+var complaint = regexp.MustCompile(`(?:Test suite failed to run|.*(?:Error|Exception|\berror|\bERROR)(?: ?\[\w+\]|\])?:)\s+.+`)
 
 // reason is what this run first complained of, in a line; "" where nothing reads so.
 func (c *commandRun) reason() string {
 	const within, most = 64 << 10, 300
 	said := junit.Text(c.printedSince(output.Stderr, c.from[1], within) + "\n" + c.printedSince(output.Stdout, c.from[0], within)).Plain()
+	said = strings.Replace(said, "\nerror: Test failed\n", "\n", 1) // Deno ends so, whatever was wrong
 	return clip(strings.Join(strings.Fields(complaint.FindString(said)), " "), most)
 }
 

@@ -70,3 +70,16 @@ func TestAttachmentsAreNamedFromTheRoot(t *testing.T) {
 		}
 	}
 }
+
+func TestAFileThatDoesNotLoadHasTheFirstComplaintAsItsReason(t *testing.T) {
+	t.Parallel()
+	for printed, want := range map[string]string{
+		"Check a\nTS2322 [ERROR]: not a number\n\nerror: Type checking failed.\n": "TS2322 [ERROR]: not a number",
+		"Check a\nerror: Test failed\nerror: (in promise) Error: top\n":           "error: (in promise) Error: top",
+		"no luck": "tool ended with exit code 1, but its report has no bad test case",
+	} {
+		if got := junit.Reason(reported(t, reporter{printed: printed})[0].Message); got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}
