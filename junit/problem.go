@@ -19,7 +19,7 @@ var (
 	titled = regexp.MustCompile(`\A(?:\[[^\n]*\] › )?\S+:\d+:\d+ › .*\n\n`)
 
 	// complains is a line in which a program or a library of checks says what is wrong.
-	complains = regexp.MustCompile(`(?m)^.*(?:\S[:(]\d+\)?: (?:Failure$|FAILED:|(?:FATAL )?ERROR:)|[Aa]ssertion .*failed|(?:Error|Exception|\berror|\bERROR|\bFATAL|\bwhat\(\)):).*$`)
+	complains = regexp.MustCompile(`(?m)^.*(?:\S[:(]\d+\)?: (?:Failure$|FAILED:|(?:FATAL )?ERROR:)|\bFAIL(?:ED)?: \S|[Aa]ssertion .*failed|(?:Error|Exception|\berror|\bERROR|\bFATAL|\bwhat\(\)):).*$`)
 )
 
 // message is the head and the text of a failure as one, with nothing said twice.

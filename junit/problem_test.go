@@ -56,6 +56,7 @@ func TestWhatATestPrintedHasItsReasonWhereTheReportHasNone(t *testing.T) {
 	for _, c := range []struct{ head, text, printed, want string }{
 		{"", "", "starting\nerror: 2 != 3\ncleaning up", "error: 2 != 3"},
 		{"Failed", "", "starting\nno luck", "no luck"},
+		{"", "", "a.c:3:one:PASS\na.c:9:two:FAIL: Expected 1 Was 2\n\n2 Tests 1 Failures\nFAIL", "a.c:9:two:FAIL: Expected 1 Was 2"},
 		{"Failed", "", "", "Failed"},
 		{"Timeout", "", "starting\nwaiting for a port", "Timeout: waiting for a port"},
 		{"", "", "[ RUN      ] A.Error\na.cc:5: Failure\nValue of: ok\n  Actual: false\n[  FAILED  ] A.Error (0 ms)", "a.cc:5: Failure Value of: ok Actual: false"},
