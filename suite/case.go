@@ -96,6 +96,8 @@ type Options struct {
 
 	// OneByOne says that a command is run for each file alone: a chunk of several saves no start.
 	OneByOne bool
+	// Batched says that it is run once for all files of a chunk. The time of each has a part of that start.
+	Batched bool
 	// Divisible says that chunks under way can give back cases that they have not begun.
 	Divisible bool
 

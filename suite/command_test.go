@@ -2,6 +2,7 @@ package suite_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -143,6 +144,80 @@ func TestAGoSubtestMayHaveAnotherNameInItsRetry(t *testing.T) {
 	} {
 		if got, _ := played(t, casesOf("A"), suite.Options{Retries: 1}, "go", "A/port_1:passed A/port_4096:failed A:failed", retry); got.Bad != bad {
 			t.Errorf("%s: %+v", retry, got)
+		}
+	}
+}
+
+// batches runs files of a command on two slots, where each chunk takes a second to start. It returns the time of all, and how many chunks there were.
+func batches(t *testing.T, seconds []float64, known bool) (took time.Duration, chunks int) {
+	t.Helper()
+	var files []suite.Case
+	truth := map[string]float64{}
+	for i, s := range seconds {
+		name := fmt.Sprint(i, ".js")
+		if files, truth[name] = append(files, suite.Case{ID: name, File: name, Whole: true}), s; known {
+			files[i].Seconds = s + 2/float64(len(seconds))
+		}
+	}
+	q := suite.New(files, suite.Options{Batched: true})
+	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 2}})
+	type run struct {
+		suite.Chunk
+		end time.Time
+	}
+	var runs []run
+	now := start
+	for ; !q.Done() && now.Sub(start) < time.Hour; now = now.Add(50 * time.Millisecond) {
+		for _, o := range q.Next(now) {
+			if o.Start != nil {
+				runs, chunks = append(runs, run{Chunk: *o.Start}), chunks+1
+				continue
+			}
+			runs = slices.DeleteFunc(runs, func(r run) bool { return r.ID == o.Withdraw })
+			q.Ended(o.Withdraw, suite.Source{}, suite.End{Cause: labmesh.CauseCancelled}, now)
+		}
+		for i := range runs[:min(len(runs), 2)] {
+			if r := &runs[i]; r.end.IsZero() {
+				q.Started(r.ID, now)
+				r.end = now.Add(time.Second)
+				for _, f := range r.Cases {
+					r.end = r.end.Add(time.Duration(truth[f.File] * float64(time.Second)))
+				}
+			}
+		}
+		runs = slices.DeleteFunc(runs, func(r run) bool {
+			if r.end.IsZero() || r.end.After(now) {
+				return false
+			}
+			src := suite.Source{Task: labmesh.TaskID(fmt.Sprint("t", r.ID)), Attempt: 1, Worker: "w1"}
+			var cases []labmesh.TestCase
+			for _, f := range r.Cases {
+				cases = append(cases, labmesh.TestCase{File: f.File, Name: "a", Verdict: labmesh.TestPassed, Seconds: truth[f.File]})
+			}
+			q.Recorded(r.ID, src, 0, cases, now)
+			q.Ended(r.ID, src, suite.End{Started: true, OK: true}, now)
+			return true
+		})
+	}
+	return now.Sub(start), chunks
+}
+
+func TestFilesThatRunAtOnceShareFewStarts(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		files  int
+		mean   float64
+		known  bool
+		within float64
+	}{{70, 0.05, true, 3.6}, {70, 0.05, false, 4.6}, {8, 0.5, true, 4}, {200, 1, true, 106}, {200, 1, false, 109}, {8, 60, false, 290}} {
+		seconds := make([]float64, c.files)
+		for i := range seconds {
+			seconds[i] = c.mean * []float64{0.2, 0.5, 2.5, 0.8}[i%4]
+		}
+		took, chunks := batches(t, seconds, c.known)
+		t.Logf("%+v: %s in %d chunks", c, took, chunks)
+		if took.Seconds() > c.within {
+			t.Errorf("%+v: %s in %d chunks", c, took, chunks)
 		}
 	}
 }

@@ -79,7 +79,11 @@ func (p *plan) goal(s slot) (seconds float64, final bool) {
 		share = max(share, unproved)
 	}
 	goal := max(rest/share, least)
-	if rest-goal < s.w.start.Seconds+p.q.start.Seconds || p.sure >= sureLeast && s.w.Proved() && p.away < s.w.start.Seconds {
+	brief := rest-goal < s.w.start.Seconds+p.q.start.Seconds
+	if timed := p.sure >= sureLeast || p.q.times.Runs() > 0; p.q.opts.Batched && timed && (brief || rest <= batchRestMax) {
+		return min(p.last()-s.free-s.w.start.Seconds, chunkSecondsMax), true // however little that is: starts side by side take the time of one
+	}
+	if brief || p.sure >= sureLeast && s.w.Proved() && p.away < s.w.start.Seconds {
 		goal, final = max(p.last()-s.free-s.w.start.Seconds, least), true // what would be left is not worth another start
 	}
 	return min(goal, chunkSecondsMax), final

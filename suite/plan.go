@@ -43,6 +43,8 @@ const (
 	// the times proved right: awayTimes the usual error is less than the start of a chunk.
 	sureLeast = 0.9
 	awayTimes = 2.0
+	// batchRestMax is how many seconds may be left of a command for each slot to get one last chunk: most take a second to start.
+	batchRestMax = 6
 	// crumbs is how many times its overhead a chunk must be worth, or it goes with another.
 	crumbs = 0.5
 

@@ -141,6 +141,7 @@ func (r *runner) all(ctx context.Context) error {
 		Retries: r.cfg.Retries, FailFast: r.cfg.FailFast, MaxFail: r.cfg.MaxFail, Parallel: r.cfg.Shards.Parallel, Overhead: r.collector.overhead + before.shared, Together: r.cfg.Together,
 		Divisible:   r.cfg.Framework == Pytest || r.cfg.Framework == Unittest,
 		OneByOne:    r.cfg.commandHas("{file}"),
+		Batched:     r.cfg.commandHas("{files}"),
 		Collection:  r.collector.took.Seconds(),
 		Start:       start,
 		Wanted:      wanted,
