@@ -28,7 +28,7 @@ const (
 
 var (
 	// missingSign is in lines about files and modules that are not there.
-	missingSign = regexp.MustCompile(`(?i)no ?such ?file|not found|FileNotFound|asserting that (file|directory) .* exists|\bto exist$|\bmissing(:| \D|\.?\s*$)|(cannot|can't|could not|couldn't|unable to) (find|open|import|load|read|resolve|detect version)|(does not|doesn't) exist|no module named|ENOENT|no required module|is not in std|not a git repository|there is no |where (False = .*)?(exists|is_?file|is_?dir)\b`)
+	missingSign = regexp.MustCompile(`(?i)no ?such ?file|not found|FileNotFound|asserting that (file|directory) .* exists|\bto exist$|\bmissing(:| \D|\.?\s*$)|(cannot|can't|could not|couldn't|unable to) (find|locate|open|import|load|read|resolve|detect version)|(does not|doesn't) exist|no module named|ENOENT|no required module|is not in std|not a git repository|there is no |where (False = .*)?(exists|is_?file|is_?dir)\b`)
 	// wholeName is a path that may have blanks and brackets: in quotes, or as Go and C name it before the error.
 	wholeName   = regexp.MustCompile(`'([^']+)'|"([^"]+)"|([^:]+): [nN]o such file`)
 	goCall      = regexp.MustCompile(`^\s*((open|l?stat|fork/exec) )?`)
@@ -40,7 +40,7 @@ var (
 )
 
 // moduleEnds are what the file of a module has after its name.
-var moduleEnds = []string{"", ".py", ".so", ".js", ".rb"}
+var moduleEnds = []string{"", ".py", ".so", ".js", ".ts", ".rb", ".lua"}
 
 // noteMissing says which files that a failure speaks of are here and were not
 // sent, and the flag that brings them.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -27,6 +28,7 @@ var (
 	noLibrary = regexp.MustCompile(` (lib[\w+.-]+): cannot open shared object file`)
 	noPath    = regexp.MustCompile(`No such file or directory: '(/[^']+)'| (/[^\s:]+)(?:: no such file| does not exist)`)
 	noFile    = regexp.MustCompile(`\b(FileNotFoundError|TemplateNotFound|TemplateDoesNotExist|could not collect)\b`)
+	noTable   = regexp.MustCompile(`no such table|unable to open database file`)
 	gitSaid   = regexp.MustCompile(`\bgit\b.*(exit status|exit code|returncode=) ?128|fatal: (bad object|unable to read [0-9a-f]{40})`) // as where there is no repository, or its outline
 )
 
@@ -55,7 +57,7 @@ func (h *hinter) of(message string) []string {
 		return nil
 	}
 	var all []string
-	for _, find := range []func(string) []string{h.library, h.unsent, h.module, h.ofMachine, h.ofPackage} {
+	for _, find := range []func(string) []string{h.library, h.unsent, h.module, h.ofMachine, h.ofPackage, h.database} {
 		if all = find(message); len(all) > 0 {
 			break
 		}
@@ -164,6 +166,26 @@ func (h *hinter) ofPackage(message string) []string {
 	}
 	if name := detect.InPackage(h.ship.root, h.ship.leftOut); name != "" {
 		return []string{"it may look for a file of the package: " + h.ship.bring(name)}
+	}
+	return nil
+}
+
+// database is a guess where SQLite misses one. It does not say which, and makes an empty one where it can.
+func (h *hinter) database(message string) []string {
+	if !noTable.MatchString(junit.Reason(message)) {
+		return nil
+	}
+	for _, left := range h.ship.leftOut {
+		names := []string{left}
+		entries, _ := os.ReadDir(filepath.Join(h.ship.root, left)) // a file has none
+		for _, e := range entries {
+			names = append(names, path.Join(left, e.Name()))
+		}
+		for _, name := range names {
+			if slices.Contains([]string{".db", ".sqlite", ".sqlite3"}, path.Ext(name)) && !strings.HasPrefix(name, ".") {
+				return []string{"it may look for a database: " + h.ship.bring(name)}
+			}
+		}
 	}
 	return nil
 }

@@ -113,27 +113,29 @@ func TestASkipForWhatThisMachineHasGetsAHint(t *testing.T) {
 func TestHintsNameAFlagThatHelps(t *testing.T) {
 	t.Parallel()
 	root := tree(t, map[string]string{"go.mod": "module ex.org/m\n", "gen/a.go": "", "logs/a.log": "", ".git/objects/a": "",
-		"my a[1].pt": "", "data/1.csv": "", "data/2.csv": "", "data/3.csv": "", "gen/lib/ext.py": "", "gen/lib/libq.so.1": "", "gen/b.js": "", "libr.a": ""})
+		"my a[1].pt": "", "data/1.csv": "", "data/2.csv": "", "data/3.csv": "", "gen/lib/ext.py": "", "gen/lib/libq.so.1": "", "gen/b.js": "", "gen/B.pm": "", "gen/ref.db": "", "libr.a": ""})
 	for link, target := range map[string]string{"sent.go": "gen/a.go", "kept.go": "gen/a.go", "away": t.TempDir()} {
 		must.Do(t, os.Symlink(target, filepath.Join(root, link)))
 	}
 	for message, want := range map[string]string{
-		"can't open file 'my a[1].pt'":                                  `--include 'my\ a\[1].pt'`,
-		"a_test.go:3: open ../../my a[1].pt: no such file or directory": `--include 'my\ a\[1].pt'`,
-		"E    +    where is_file = PosixPath('gen/a.go').is_file":       "--include gen/a.go",
-		"data/1.csv not found.":                                         "--include data/1.csv, or with 2 more like it: --include 'data/*.csv'",
-		"sent.go not found":                                             ": --include gen/a.go",
-		"kept.go not found":                                             "--include kept.go --include gen/a.go",
-		"away not found":                                                "--include away/",
-		"No module named 'ext'":                                         "--include gen/lib",
-		"No module named 'torch'":                                       "--requirements installs it on the workers",
-		"FileNotFoundError: No such file or directory: '/usr'":          "by --tag",
-		"t: libq.so.1: cannot open shared object file":                  "--include 'gen/lib/*.so*' --env MESH_TEST_LD_LIBRARY_PATH=gen/lib:...",
-		"ld: cannot find -lr":                                           "--include libr.a",
-		"Cannot find module '../gen/b'":                                 "--include gen/b.js",
-		"no required module provides package ex.org/m/gen; to add it:":  "--include gen",
-		"No such file or directory: 'logs/b.log'":                       "--include 'logs/*'",
-		"No such file or directory: '.git/objects'":                     "--include .git",
+		"can't open file 'my a[1].pt'":                                                     `--include 'my\ a\[1].pt'`,
+		"a_test.go:3: open ../../my a[1].pt: no such file or directory":                    `--include 'my\ a\[1].pt'`,
+		"E    +    where is_file = PosixPath('gen/a.go').is_file":                          "--include gen/a.go",
+		"data/1.csv not found.":                                                            "--include data/1.csv, or with 2 more like it: --include 'data/*.csv'",
+		"sent.go not found":                                                                ": --include gen/a.go",
+		"kept.go not found":                                                                "--include kept.go --include gen/a.go",
+		"away not found":                                                                   "--include away/",
+		"No module named 'ext'":                                                            "--include gen/lib",
+		"No module named 'torch'":                                                          "--requirements installs it on the workers",
+		"FileNotFoundError: No such file or directory: '/usr'":                             "by --tag",
+		"t: libq.so.1: cannot open shared object file":                                     "--include 'gen/lib/*.so*' --env MESH_TEST_LD_LIBRARY_PATH=gen/lib:...",
+		"Can't locate gen/B.pm in @INC":                                                    "--include gen/B.pm",
+		"E   sqlite3.OperationalError: no such table: t":                                   "--include gen/ref.db",
+		"ld: cannot find -lr":                                                              "--include libr.a",
+		"Cannot find module '../gen/b'":                                                    "--include gen/b.js",
+		"no required module provides package ex.org/m/gen; to add it:":                     "--include gen",
+		"No such file or directory: 'logs/b.log'":                                          "--include 'logs/*'",
+		"No such file or directory: '.git/objects'":                                        "--include .git",
 		"'git commit' returned non-zero exit status 128.\n git config --global user.email": "git config --system",
 	} {
 		h := hinter{ship: &shipping{root: root, leftOut: []string{"gen/", "logs/a.log", ".git/", "my a[1].pt", "data/", "kept.go", "away", "libr.a"}}, here: root,

@@ -222,6 +222,8 @@ func (c *commandRun) readReport() (seen map[string]bool, err error) {
 			v.message = c.mentions(t.Name)
 		case v.verdict.Bad() && onlyAType.MatchString(v.message):
 			v.message = cmp.Or(c.bunSays(t.Name), v.message)
+		case v.verdict.Bad() && len(c.files) == 1 && strings.HasPrefix(v.message, perlEnded):
+			v.message = strings.TrimSpace(c.perlDied() + "\n" + v.message)
 		case v.verdict.Bad() && v.name == "":
 			v.message = strings.TrimSpace(c.fileSays(t.Name) + "\n" + v.message)
 		}

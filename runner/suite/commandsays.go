@@ -45,6 +45,20 @@ func (c *commandRun) mentions(test string) string {
 	return strings.Join(lines[max(len(lines)-most, 0):], "\n")
 }
 
+// perlEnded begins all that prove reports of a file that died.
+const perlEnded = "Dubious, test returned "
+
+// perlDied is the last line on stderr that is no comment on a test; "" where there is none.
+func (c *commandRun) perlDied() (why string) {
+	const within = 4 << 10
+	for line := range strings.Lines(c.printedSince(output.Stderr, c.from[1], within)) {
+		if line[0] > ' ' && line[0] != '#' && !strings.HasPrefix(line, "BEGIN failed") && !strings.HasPrefix(line, "Compilation failed") {
+			why = strings.TrimSpace(line)
+		}
+	}
+	return why
+}
+
 // bunSays is what Bun has printed of the next failure of a test with this name; "" for another program.
 func (c *commandRun) bunSays(test string) string {
 	const within = 16 << 20

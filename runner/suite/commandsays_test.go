@@ -83,3 +83,14 @@ func TestAFileThatDoesNotLoadHasTheFirstComplaintAsItsReason(t *testing.T) {
 		}
 	}
 }
+
+func TestAFileOfPerlThatDiesSaysWhy(t *testing.T) {
+	t.Parallel()
+	cases := reported(t, reporter{
+		printed: "a warning\nCan't locate A.pm at a line 1.\nBEGIN failed--compilation aborted at a line 1.\n# Looks like your test exited\n",
+		cases:   `<error message="Dubious, test returned 2 (wstat 512, 0x200)"/>`,
+	})
+	if got := junit.Reason(cases[0].Message); got != "Can't locate A.pm at a line 1." {
+		t.Errorf("%q", got)
+	}
+}
