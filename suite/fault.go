@@ -28,8 +28,11 @@ var ofCheck = regexp.MustCompile(`(?i)assert|\bexpect|^failed$`)
 // address is that of an object, which is another in each process.
 var address = regexp.MustCompile(`(at|\|) 0x[0-9a-f]{6,}>`)
 
-// incidental is what differs between the messages of tests that fail alike: lines of a stack or of quoted source, times and addresses.
-var incidental = regexp.MustCompile(`(?m)^[ \t]*(at |❯ |# |\.\.\. \d|>? *\d* ?\| |\S+:\d+\S*( in .*)?$).*|\d+([.:]\d+)+|\d+ ?ms\b|0x[0-9a-f]+`)
+// What differs between the messages of tests that fail alike.
+var (
+	ofStack  = regexp.MustCompile(`^\s*(at |❯ |# |\.\.\. \d|>? *\d* ?\| |\S+:\d+\S*( in .*)?\s*$)`) // or quotes the source
+	timeLike = regexp.MustCompile(`\d+([.:]\d+)+|\d+ ?ms\b|0x[0-9a-f]+`)
+)
 
 // notImported is the reason where the same is missing for all that import it.
 var notImported = regexp.MustCompile(`^(ModuleNotFound|Import)Error: `)
@@ -88,7 +91,17 @@ func gist(r *Result) string {
 	if last.Framework != "junit" || !r.Verdict.Bad() || complained || raisedAt(last.Message) != "" {
 		return ""
 	}
-	words := " " + strings.Join(strings.Fields(strings.ReplaceAll(incidental.ReplaceAllString(last.Message, ""), r.Case.File, "")), " ") + " "
+	var said []string
+	for line := range strings.Lines(last.Message) {
+		if ofStack.MatchString(line) {
+			continue
+		}
+		if digit := strings.IndexAny(line, "0123456789"); digit >= 0 { // a pattern takes long to pass over the rest
+			line = line[:digit] + timeLike.ReplaceAllString(line[digit:], "")
+		}
+		said = append(said, strings.Fields(strings.ReplaceAll(line, r.Case.File, ""))...)
+	}
+	words := " " + strings.Join(said, " ") + " "
 	return strings.ReplaceAll(words, " "+r.Case.Name[strings.LastIndexByte(r.Case.Name, ':')+1:]+" ", " ")
 }
 
