@@ -2,7 +2,6 @@ package report
 
 import (
 	"path"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -63,7 +62,7 @@ func place(res *suite.Result) (file string, line int) {
 func ofCommand(own, message string) (file string, line int) {
 	for _, m := range anyAt.FindAllStringSubmatch(message, -1) {
 		named := path.Clean(m[1])
-		local := filepath.IsLocal(named)
+		local := !path.IsAbs(named) && !strings.HasPrefix(named, "../")
 		switch longer := strings.HasSuffix(named, "/"+own); {
 		case longer && local: // a report may name a file from the directory of the tests
 			return named, number(m[3])

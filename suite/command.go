@@ -105,7 +105,7 @@ func (c *chunk) filesRan(cases []labmesh.TestCase, times *estimate.Times, now ti
 }
 
 // batchRan learns how long the files of a chunk take that have run at once: an equal part each.
-func (c *chunk) batchRan(times *estimate.Times, now time.Time) {
+func batchRan(c *chunk, times *estimate.Times, now time.Time) {
 	for _, it := range c.items {
 		if !it.sure && !c.started.IsZero() {
 			times.Took(it.Case.work(), now.Sub(c.started).Seconds()/float64(len(c.items))*c.worker.Speed())

@@ -363,7 +363,7 @@ func (q *Queue) Ended(id ChunkID, src Source, end End, now time.Time) {
 	if len(c.items) > 0 && c.items[0].Case.Whole {
 		again, unclear := q.verdicts.filesEnded(c, src, end)
 		if q.opts.Batched && len(c.left) == 0 && c.seen > 0 {
-			c.batchRan(q.times, now)
+			batchRan(c, q.times, now)
 			q.backlog.stale = true
 		}
 		q.backlog.retry(again...)

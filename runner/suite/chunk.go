@@ -312,7 +312,13 @@ func span(s output.Stream, from, to int64) string {
 
 // message is text as it goes with a case, with the properties of that at its end.
 func (c *chunk) message(text string, properties ...junit.Property) string {
-	end := junit.Appendix(hideIn(properties, c.a.Secrets))
+	properties = hideIn(properties, c.a.Secrets)
+	for i, p := range properties {
+		if p.Name == junit.Attachment {
+			properties[i].Value = junit.Text(c.dir.fromRoot(string(p.Value)))
+		}
+	}
+	end := junit.Appendix(properties)
 	return fit(c.dir.fromRoot(text), labmesh.CaseMessageBytesMax-len(end), c.a.Secrets) + end
 }
 

@@ -94,3 +94,12 @@ func TestAFileOfPerlThatDiesSaysWhy(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 }
+
+func TestAnAttachmentThatATestRecordsHasNoPathOfTheWorker(t *testing.T) {
+	t.Parallel()
+	ch, _ := quietIn(t, t.TempDir(), Config{})
+	_, got := junit.CutAppendix(ch.message("", junit.Property{Name: junit.Attachment, Value: junit.Text(filepath.Join(ch.a.Work(), "a.png"))}))
+	if len(got) != 1 || got[0].Value != "a.png" {
+		t.Errorf("%q", got)
+	}
+}
