@@ -9,8 +9,8 @@ import (
 // Attachment is the name of a property whose value is a file that a test has left, such as a screenshot.
 const Attachment = "attachment"
 
-// attached is how Jenkins and GitLab learn of such a file from what a test printed.
-var attached = regexp.MustCompile(`\[\[ATTACHMENT\|([^|\n]+?)(?:\|.*)?\]\]`)
+// attached is how Jenkins and GitLab learn of such a file from what a test printed. It ends its line; in quoted source it does not.
+var attached = regexp.MustCompile(`(?m)\[\[ATTACHMENT\|([^|\n]+?)(?:\|.*)?\]\][ \t\r]*$`)
 
 // WithAttachments is properties, and one more for each file that a text attaches.
 func WithAttachments(properties []Property, printed string) []Property {

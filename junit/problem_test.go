@@ -75,7 +75,7 @@ func TestWhatATestPrintedHasItsReasonWhereTheReportHasNone(t *testing.T) {
 
 func TestAttachmentsComeOutAsTheyWentIn(t *testing.T) {
 	t.Parallel()
-	r := failure(t, "no", "", "[[ATTACHMENT|a b.png]]\nsee [[ATTACHMENT|c[1].zip|{\"name\":\"trace\"}]]\n[[ATTACHMENT|a b.png]]")
+	r := failure(t, "no", "", "[[ATTACHMENT|a b.png]]\nsee [[ATTACHMENT|c[1].zip|{\"name\":\"trace\"}]]\nprint(f'[[ATTACHMENT|{p}]]')\n[[ATTACHMENT|a b.png]]")
 	all := append(r.Properties, junit.Property{Name: "other", Value: "d.png"}, junit.Property{Name: junit.Attachment, Value: "two\nlines"})
 	if got, want := junit.Attaching(all), junit.Text("[[ATTACHMENT|a b.png]]\n[[ATTACHMENT|c[1].zip]]\n"); got != want {
 		t.Errorf("%q, want %q", got, want)

@@ -20,6 +20,8 @@ var (
 	rewrites = regexp.MustCompile(`^--?(test\.|force-)?(update|regen|regenerate|rewrite|overwrite|record|accept|bless)([-_][\w-]+|Snapshots?)?(=(true|1|all))?$|^--inline-snapshot=.*(create|fix|update|trim)`)
 	// rewritesBy are such variables, with their values.
 	rewritesBy = regexp.MustCompile(`^(UPDATE_(SNAPS|SNAPSHOTS?|GOLDENS?|EXPECT)|(INSTA|GOLDEN|SNAPSHOT)_UPDATE|BLESS)=(1|true|always|yes)$`)
+	// quotedSource is a line of the test in its failure.
+	quotedSource = regexp.MustCompile(`(?m)^(    |>).*`)
 	// savedFile has a file that a failure says it has written.
 	savedFile = regexp.MustCompile(`(?i)\b(?:created|saved|written|wrote)(?: \w+){0,3}:?\s+(?:E +- )?['"]?([\w./-]+\.(?:png|jpe?g|svg|pdf|html|snap|golden|ya?ml|json|csv|txt|npz|zip))\b`)
 )
@@ -48,7 +50,7 @@ func attachments(run suite.Run) (names []string) {
 // written are the files that a run has attached, or that its message says it wrote, as seen from the root.
 func written(run suite.Run) []string {
 	names := attachments(run)
-	for _, m := range savedFile.FindAllStringSubmatch(run.Message, missingShown) {
+	for _, m := range savedFile.FindAllStringSubmatch(quotedSource.ReplaceAllString(run.Message, ""), missingShown) {
 		names = append(names, m[1])
 	}
 	return slices.DeleteFunc(names, func(name string) bool { return !filepath.IsLocal(name) || strings.Contains(name, "://") })
@@ -87,8 +89,8 @@ func attachBrought(results []suite.Result, files []brought, dir string) {
 	for i := range results {
 		for _, run := range results[i].Runs {
 			for j, p := range run.Properties {
-				if of := copies[p.Value]; p.Name == junit.Attachment && len(of) > 0 {
-					own := max(slices.IndexFunc(of, func(f brought) bool { return f.Task == run.Task }), 0) // equal copies are there once
+				of := copies[p.Value] // equal ones are there once
+				if own := slices.IndexFunc(of, func(f brought) bool { return f.Task == run.Task || len(of) == 1 }); own >= 0 && p.Name == junit.Attachment {
 					run.Properties[j].Value = junit.Text(path.Join(filepath.ToSlash(dir), of[own].Path))
 				}
 			}

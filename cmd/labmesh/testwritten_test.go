@@ -42,7 +42,7 @@ func TestAFailureSaysHowItsFilesComeBack(t *testing.T) {
 		{attaching("", "out/a/1.png"), "'out/**'"}, {attaching("", "tests/shots/a/1.png"), "'tests/shots/**'"}, {attaching("", "tests/new.png"), "tests/new.png"},
 		{attaching("", "tests/sent.png"), ""}, {attaching("", "/tmp/a.png"), ""}, {attaching("", "https://ex.org/a.png"), ""},
 		{saying("E   Failed: File not found in data directory, created:\nE   - tests/test_a/b.yml"), "'tests/test_a/**'"},
-		{saying("the screenshot was saved to 'page.png'"), "page.png"}, {saying("created user.name"), ""},
+		{saying("the screenshot was saved to 'page.png'"), "page.png"}, {saying("created user.name"), ""}, {saying(">   assert 'saved to a.png' in log"), ""},
 	} {
 		got := strings.Join((&hinter{ship: ship}).ofWritten(c.run), "")
 		if (got == "") != (c.want == "") || got != "" && !strings.Contains(got, "--artifact "+c.want+" ") {
@@ -56,9 +56,9 @@ func TestAFailureSaysHowItsFilesComeBack(t *testing.T) {
 
 func TestAttachmentsAreWhereTheirFilesWereBrought(t *testing.T) {
 	t.Parallel()
-	results := []suite.Result{{Verdict: labmesh.TestFailed, Runs: []suite.Run{attaching("1", "b.png"), attaching("2", "same.png"), attaching("2", "a.png")}}}
+	results := []suite.Result{{Verdict: labmesh.TestFailed, Runs: []suite.Run{attaching("1", "b.png"), attaching("3", "a.png"), attaching("2", "same.png"), attaching("2", "a.png")}}}
 	attachBrought(results, []brought{{Path: "a.chunk-1.png", Wrote: "a.png", Task: "1"}, {Path: "a.chunk-2.png", Wrote: "a.png", Task: "2"}, {Path: "same.png", Wrote: "same.png", Task: "1"}}, "got")
-	for i, want := range []junit.Text{"b.png", "got/same.png", "got/a.chunk-2.png"} {
+	for i, want := range []junit.Text{"b.png", "a.png", "got/same.png", "got/a.chunk-2.png"} {
 		if got := results[0].Runs[i].Properties[0].Value; got != want {
 			t.Errorf("%s, want %s", got, want)
 		}
