@@ -209,7 +209,7 @@ func TestFilesThatRunAtOnceShareFewStarts(t *testing.T) {
 		mean   float64
 		known  bool
 		within float64
-	}{{70, 0.05, true, 3.6}, {70, 0.05, false, 4.6}, {8, 0.5, true, 4}, {200, 1, true, 106}, {200, 1, false, 109}, {8, 60, false, 290}} {
+	}{{70, 0.05, true, 3.6}, {70, 0.05, false, 4.6}, {8, 0.5, true, 4}, {16, 1, true, 10}, {13, 0.6, true, 5.6}, {200, 1, true, 106}, {200, 1, false, 109}, {8, 60, false, 290}} {
 		seconds := make([]float64, c.files)
 		for i := range seconds {
 			seconds[i] = c.mean * []float64{0.2, 0.5, 2.5, 0.8}[i%4]
