@@ -165,7 +165,7 @@ type Run struct {
 func runOf(tc labmesh.TestCase, src Source) Run {
 	run := Run{TestCase: tc, Source: src}
 	run.Message, run.Properties = junit.CutAppendix(tc.Message)
-	if tc.Verdict.Bad() { // what it printed is in its message
+	if tc.Verdict.Bad() && tc.Framework != "junit" { // what it printed is in its message; of a command the report has told
 		run.Properties = junit.WithAttachments(run.Properties, run.Message)
 	}
 	return run

@@ -104,15 +104,6 @@ func (c *chunk) filesRan(cases []labmesh.TestCase, times *estimate.Times, now ti
 	c.ran = now.Sub(c.started).Seconds()
 }
 
-// batchRan learns how long the files of a chunk take that have run at once: an equal part each.
-func batchRan(c *chunk, times *estimate.Times, now time.Time) {
-	for _, it := range c.items {
-		if !it.sure && !c.started.IsZero() {
-			times.Took(it.Case.work(), now.Sub(c.started).Seconds()/float64(len(c.items))*c.worker.Speed())
-		}
-	}
-}
-
 // yield are tests that a run of a command has told of.
 type yield struct {
 	Counts

@@ -163,3 +163,17 @@ func TestWhatASkipNamesAndItsWorkerHasIsKnown(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 }
+
+func TestWhatAFailedTestAttachesByPrintingIsAProperty(t *testing.T) {
+	t.Parallel()
+	for framework, want := range map[string]int{"pytest": 1, "junit": 0} {
+		q := suite.New([]suite.Case{{ID: "f.py::a", File: "f.py", Name: "a"}}, suite.Options{})
+		q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1}})
+		tc := record("a", labmesh.TestFailed)
+		tc.Framework, tc.Message = framework, "no\n[[ATTACHMENT|a.png]]"
+		q.Recorded(hand(t, q, start).ID, suite.Source{Task: "t"}, 0, []labmesh.TestCase{tc}, start)
+		if got := q.Results()[0].Last().Properties; len(got) != want {
+			t.Errorf("%s: %q", framework, got)
+		}
+	}
+}

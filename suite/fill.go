@@ -80,8 +80,8 @@ func (p *plan) goal(s slot) (seconds float64, final bool) {
 	}
 	goal := max(rest/share, least)
 	brief := rest-goal < s.w.start.Seconds+p.q.start.Seconds
-	if p.q.opts.Batched && (p.sure >= sureLeast && (brief || rest <= batchRestSure) || p.q.times.Runs() > 0 && (brief || rest <= batchRestGuess)) {
-		return min(p.lastBatch(s), chunkSecondsMax), true
+	if seconds, final := lastBatch(p, s, brief); final {
+		return min(seconds, chunkSecondsMax), true
 	}
 	if brief || p.sure >= sureLeast && s.w.Proved() && p.away < s.w.start.Seconds {
 		goal, final = max(p.last()-s.free-s.w.start.Seconds, least), true // what would be left is not worth another start
@@ -98,21 +98,6 @@ func (p *plan) last() float64 {
 		}
 	}
 	return work / p.speed
-}
-
-// lastBatch is how many seconds the last chunk of a slot should take, however little that is: starts side by side take the time of one.
-// It has all that waits where that is known, and no other slot has the time for one more start.
-func (p *plan) lastBatch(s slot) float64 {
-	last, able := p.last(), 0
-	for _, o := range p.slots[:p.pieces] {
-		if o.idle() || last-o.free > batchStart {
-			able++
-		}
-	}
-	if able <= 1 && s.idle() && p.sure >= sureLeast {
-		return math.Inf(1)
-	}
-	return last - s.free - s.w.start.Seconds
 }
 
 // filler adds cases to a chunk up to a bound.

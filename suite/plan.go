@@ -43,11 +43,6 @@ const (
 	// the times proved right: awayTimes the usual error is less than the start of a chunk.
 	sureLeast = 0.9
 	awayTimes = 2.0
-	// Where no more seconds are left of a command, each slot gets one last chunk: most take a second or two to start.
-	// batchRestSure holds where earlier runs have told the times of its files, batchRestGuess where other files have.
-	batchRestSure  = 15
-	batchRestGuess = 6
-	batchStart     = 1.5
 	// crumbs is how many times its overhead a chunk must be worth, or it goes with another.
 	crumbs = 0.5
 

@@ -33,17 +33,22 @@ func readBun(printed string) bunFailures {
 		case m == nil:
 			above.WriteString(line)
 		case m[1] == "fail" || m[2] == "✗":
-			text := above.String()
-			if at := bunRaised.FindStringIndex(text); at != nil {
-				text = strings.TrimSpace(text[at[0]:]) + "\n\n" + text[:at[0]]
-			}
-			all = append(all, bunFailure{m[3], strings.TrimSpace(text)})
+			all = append(all, bunFailure{m[3], errorFirst(above.String())})
 			fallthrough
 		default:
 			above.Reset()
 		}
 	}
 	return all
+}
+
+// errorFirst is what Bun has printed of a test, from its error on, and then what was before that.
+func errorFirst(text string) string {
+	from := max(strings.Index(text, " ^\n"), 0) // below its quote of the source: the test may have logged errors
+	if at := bunRaised.FindStringIndex(text[from:]); at != nil {
+		text = strings.TrimSpace(text[from+at[0]:]) + "\n\n" + text[:from+at[0]]
+	}
+	return strings.TrimSpace(text)
 }
 
 // take is the text of the first failure of a test with this name that has not been taken; "" where there is none.

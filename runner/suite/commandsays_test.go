@@ -50,7 +50,7 @@ func TestAReasonThatTheReportLacksIsTakenFromTheOutput(t *testing.T) {
 	}
 	var got []string
 	for _, c := range reported(t, reporter{
-		printed: "error: logged by a test that passes\n(pass) m > ok [1ms]\n3 | expect(2).toBe(3)\n    ^\nerror: expect(received).toBe(expected)\n\nExpected: 3\nReceived: 2\n\n(fail) m > sum [0.5ms]\n" +
+		printed: "error: logged by a test that passes\n(pass) m > ok [1ms]\nerror: logged\n3 | expect(2).toBe(3)\n    ^\nerror: expect(received).toBe(expected)\n\nExpected: 3\nReceived: 2\n\n(fail) m > sum [0.5ms]\n" +
 			"TypeError: bad\n\x1b[31m✗\x1b[0m n > sum\n(fail) slow [50.48ms]\n  ^ this test timed out after 50ms.\n\n(fail) m > sum [0.5ms]\n",
 		cases: typed("sum") + typed("sum") + typed("slow") + typed("other") + `<testcase name="ctest"><failure message="Failed"/><system-out>starting&#10;no luck</system-out></testcase>`,
 	}) {
