@@ -201,6 +201,9 @@ func TestEveryCaseHasExactlyOneVerdict(t *testing.T) {
 			if (together != "" || r.Case.Chained) && r.Last().Try <= tr.fails && slices.ContainsFunc(r.Runs, passedLater) {
 				want, flaky = labmesh.TestFailed, false // its chain ran once more for an earlier try of another case, at which the model has it fail: that counts
 			}
+			if (together != "" || r.Case.Chained) && tr.fails > retries && len(r.Runs) <= retries+1 && r.Last().Try > tr.fails {
+				want, flaky = labmesh.TestPassed, true // it missed a try of its chain, so its own last one has a number at which the model has it pass
+			}
 			if r.Case.ID != list[i].ID || r.Verdict != want || r.Flaky != flaky {
 				t.Fatalf("%s: verdict %q flaky %v, want %q %v (%+v) after %+v", r.Case.ID, r.Verdict, r.Flaky, want, flaky, tr, r.Runs)
 			}
