@@ -81,3 +81,16 @@ func TestAttachmentsComeOutAsTheyWentIn(t *testing.T) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
+
+// A tool may put what a test printed into its report as it is, though that is a report too.
+func TestACaseWithinTheTextOfAnotherIsRead(t *testing.T) {
+	t.Parallel()
+	for _, element := range []string{"system-out", "failure"} {
+		var names []string
+		report := `<testsuite><testcase name="a"><error/><` + element + `>one` + "\n" + `<testcase name="b"/>two</` + element + `></testcase><testcase name="c"/></testsuite>`
+		must.Do(t, junit.Read(strings.NewReader(report), func(r junit.Result) { names = append(names, r.Name) }))
+		if got := strings.Join(names, " "); got != "a b c" {
+			t.Errorf("%s: %s", element, got)
+		}
+	}
+}

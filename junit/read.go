@@ -209,6 +209,9 @@ func (p *parser) count(t xml.StartElement) (some bool) {
 }
 
 func (p *parser) begin(t xml.StartElement) {
+	if p.into != nil { // this one is within a text, which ends here
+		p.said(strings.TrimSpace(p.text.String()))
+	}
 	if p.open != nil && p.open.Verdict.Bad() { // this one is within it
 		p.emit(*p.open)
 	}
