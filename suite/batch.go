@@ -21,8 +21,11 @@ const (
 // lastBatch is how many seconds the last chunk of a slot should take, however little that is: starts side by side take the time of one.
 // It is not final where the time for that has not come. Brief says that what another chunk would leave is not worth a start.
 func lastBatch(p *plan, s slot, brief bool) (seconds float64, final bool) {
-	sure := p.sure >= sureLeast
-	if !p.q.opts.Batched || !sure && p.q.times.Runs() == 0 || !brief && p.rest() > batchRestSure || !brief && !sure && p.rest() > batchRestGuess {
+	sure, most := p.sure >= sureLeast, float64(batchRestGuess)
+	if sure {
+		most = batchRestSure
+	}
+	if timed := sure || p.q.times.Runs() > 0; !p.q.opts.Batched || !timed || !brief && p.rest() > most {
 		return 0, false
 	}
 	last, able := p.last(), 0

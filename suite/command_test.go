@@ -214,9 +214,7 @@ func TestFilesThatRunAtOnceShareFewStarts(t *testing.T) {
 		for i := range seconds {
 			seconds[i] = c.mean * []float64{0.2, 0.5, 2.5, 0.8}[i%4]
 		}
-		took, chunks := batches(t, seconds, c.known)
-		t.Logf("%+v: %s in %d chunks", c, took, chunks)
-		if took.Seconds() > c.within {
+		if took, chunks := batches(t, seconds, c.known); took.Seconds() > c.within {
 			t.Errorf("%+v: %s in %d chunks", c, took, chunks)
 		}
 	}
