@@ -237,7 +237,7 @@ func (p *parser) begin(t xml.StartElement) {
 func (p *parser) judge(t xml.StartElement) {
 	if p.open == nil && t.Name.Local != "skipped" {
 		p.open, p.at = &Result{Name: p.suite().name, File: p.suite().file}, p.depth-1
-		p.whole = true
+		p.whole, p.junit = true, true
 	}
 	if p.open == nil {
 		return
