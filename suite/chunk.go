@@ -13,6 +13,7 @@ import (
 type chunk struct {
 	Chunk
 	opening
+	asking
 	worker   *worker
 	end      lastCase
 	items    []*item
@@ -26,11 +27,16 @@ type chunk struct {
 	progress time.Time // when the last case ended
 	ran      float64   // seconds of the cases that ended
 	recalled bool
-	asked    time.Time // when it was asked for cases, while that is open
-	keeps    time.Time // it is not asked before
-	lingers  bool      // it waits for more when it has run all it had, until it hears that there is none
-	grows    bool      // it knows all cases, and can run more than it has
-	adding   []*item   // cases that it was asked to run, until it answers
+	lingers  bool // it waits for more when it has run all it had, until it hears that there is none
+	grows    bool // it knows all cases, and can run more than it has
+}
+
+// asking is how it stands with asking a chunk to give cases back, or to take more.
+type asking struct {
+	asked   time.Time // when it was, while that is open
+	keeps   time.Time // it is not asked before
+	adding  []*item   // cases that it was asked to run, until it answers
+	unheard bool      // an answer was lost: nobody knows which cases it has
 }
 
 // opening is what a chunk has that began before its cases were known.

@@ -307,7 +307,7 @@ func (q *Queue) Released(id ChunkID, cases []string, err error, now time.Time) {
 	c.answers = c.answers || err == nil && !c.started.IsZero()
 	switch c.asked = (time.Time{}); {
 	case err != nil:
-		c.keeps = now.Add(keepsLong)
+		c.keeps, c.unheard = now.Add(keepsLong), true
 	case len(cases) == 0:
 		c.keeps = now.Add(keepsAfter)
 	default:
@@ -331,7 +331,7 @@ func (q *Queue) Extended(id ChunkID, taken []string, err error) {
 		return // it had these cases, and has begun with the ones that it did not take
 	}
 	took := err == nil && len(taken) == len(adding)
-	c.grows = took && !c.Large
+	c.grows, c.unheard = took && !c.Large, c.unheard || err != nil
 	c.worker.deaf = c.worker.deaf || c.Large && len(taken) == 0
 	if took || err != nil {
 		return // what it does not run comes back when it ends

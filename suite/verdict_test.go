@@ -359,6 +359,28 @@ func TestAWorkerThatOnlyFailsIsSetAside(t *testing.T) {
 	}
 }
 
+// A chunk may have given a case back in an answer that was lost. That says nothing of the case, and still does not go on for ever.
+func TestACaseThatChunksEndWithoutIsGivenUpWithAReason(t *testing.T) {
+	t.Parallel()
+	for answerLost, want := range map[bool]int{false: 3, true: labmesh.InfraRetriesMax + 1} {
+		q := suite.New(casesOf("a"), suite.Options{})
+		q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
+		chunks := 0
+		for now := start; !q.Done(); now = now.Add(time.Hour) {
+			c := hand(t, q, now)
+			chunks++
+			q.Started(c.ID, now)
+			if answerLost {
+				q.Released(c.ID, nil, io.ErrUnexpectedEOF, now)
+			}
+			q.Ended(c.ID, suite.Source{Worker: "w1"}, suite.End{OK: true, Started: true}, now)
+		}
+		if r := q.Results()[0]; chunks != want || r.Verdict != labmesh.TestError || !strings.HasSuffix(r.Last().Message, "ended without it") {
+			t.Errorf("answer lost %v: after %d chunks, want %d: %+v", answerLost, chunks, want, r)
+		}
+	}
+}
+
 func TestWhatDoesNotBeginIsTakenBack(t *testing.T) {
 	t.Parallel()
 	q := suite.New(casesOf("a", "b"), suite.Options{})

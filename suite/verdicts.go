@@ -260,7 +260,7 @@ func proves(r, failed Run) bool {
 // brokeOff takes in that a chunk ended before a case did. It settles the case, and reports that, if the case was the next
 // one of too many such chunks: whatever ends with a worker, a case that takes its worker with it must not go round for ever.
 func (v *verdicts) brokeOff(it *item, c *chunk, src Source, end End, first bool, workers int) (over bool) {
-	infra := end.Cause.Infra() && end.Cause != labmesh.CauseWorkerLost
+	infra := end.Cause.Infra() && end.Cause != labmesh.CauseWorkerLost || end.OK && c.unheard // it may not have had the case
 	own := !c.blind && (!c.Large || c.seen > 0) && end.Cause != labmesh.CauseCancelled && !infra && end.Started && (first || c.seen == 0 && end.Cause != labmesh.CauseWorkerLost)
 	if own {
 		it.strikes++
@@ -277,7 +277,7 @@ func (v *verdicts) brokeOff(it *item, c *chunk, src Source, end End, first bool,
 	if !(own && (it.hopeless(workers) || end.Cause == labmesh.CauseConfig)) && it.losses <= labmesh.InfraRetriesMax {
 		return false
 	}
-	verdict, message := labmesh.TestError, "it could not be run: "+end.Error
+	verdict, message := labmesh.TestError, "it could not be run: "+cmp.Or(end.Error, "the programs that were to run it ended without it")
 	if end.Cause == labmesh.CauseWorkerLost || end.Cause == labmesh.CauseOOM || end.Cause == labmesh.CauseSignal {
 		verdict, message = labmesh.TestCrashed, fmt.Sprintf("whatever ran it came to an end, %d times: %s", it.strikes, end.Error)
 	}
