@@ -99,6 +99,28 @@ func TestAssertsAreRewrittenOnceForASuite(t *testing.T) {
 	}
 }
 
+// TestAPytestThatKnowsItsFilesOtherwise than by their times, as it does by a hash after 9.1. What is not understood is not kept.
+func TestAPytestThatKnowsItsFilesOtherwise(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	for stamp, want := range map[string]int{"source_hash(fn.read_bytes())": 1, "str(fn)": 0} {
+		b, site := newBed(t), files(t, map[string]string{"sitecustomize.py": `from importlib.util import source_hash
+from _pytest.assertion import rewrite
+plain, stamp = rewrite._rewrite_test, lambda fn: ` + stamp + `
+def write(state, code, given, pyc):
+    assert given == stamp(rewrite.Path(code.co_filename))
+rewrite._rewrite_test, rewrite._write_pyc = lambda fn, config: (stamp(fn), plain(fn, config)[1]), write
+`})
+		a := b.attempt(t, map[string]string{"test_a.py": "import sitecustomize\ndef test_1(): assert sitecustomize.stamp\n"},
+			suite.Config{Suite: "s", Framework: suite.Pytest, Cases: ids("test_a.py::test_1")})
+		a.Task.Spec.Env = map[string]string{"PYTHONPATH": site, "PYTHONDONTWRITEBYTECODE": ""}
+		b.run(t, a).want(t, "test_a.py::test_1", labmesh.TestPassed, "")
+		if kept := must.Get(filepath.Glob(filepath.Join(a.Tmp(), "labmesh-suite", "compiled", "test_a.py.0.pytest-*.pyc")))(t); len(kept) != want {
+			t.Errorf("%s: kept are %v", stamp, kept)
+		}
+	}
+}
+
 // TestLaterRunsOfARepositoryFindItsModules unless they are another submitter's. A kept module hides no error of the compiler.
 func TestLaterRunsOfARepositoryFindItsModules(t *testing.T) {
 	t.Parallel()

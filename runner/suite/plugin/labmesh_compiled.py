@@ -123,15 +123,18 @@ def keep_rewritten(directory: str) -> None:
         from pytest import __version__
 
         kept, plain, rewriter = Compiled(directory), rewrite._rewrite_test, rewrite.rewrite_asserts
+        stamp, _ = plain(rewrite.Path(os.devnull), None)  # type: ignore[arg-type]  # by what this pytest knows its own files
     except Exception:
         return  # it takes longer without
+    by_stat = isinstance(stamp, os.stat_result)
 
-    def find_or_rewrite(fn: "rewrite.Path", config: "rewrite.Config") -> "tuple[os.stat_result, CodeType]":
+    def find_or_rewrite(fn: "rewrite.Path", config: "rewrite.Config") -> "tuple[object, CodeType]":
         path = _own.fspath(fn)
         usual = rewrite.rewrite_asserts is rewriter and config is not None and path.startswith((ROOT, *INSTALLED))
         if not usual or config.getini("enable_assertion_pass_hook"):
             return plain(fn, config)
-        return _own.stat(path), kept.code(path, read(path), lambda: plain(fn, config)[1], ".pytest-" + __version__)
+        stat, source = _own.stat(path), read(path)
+        return stat if by_stat else _own.hash(source), kept.code(path, source, lambda: plain(fn, config)[1], ".pytest-" + __version__)
 
-    if _own.hash:
-        rewrite._rewrite_test = find_or_rewrite
+    if _own.hash and (by_stat or stamp == _own.hash(b"")):
+        rewrite._rewrite_test = find_or_rewrite  # type: ignore[assignment]
