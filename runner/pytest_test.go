@@ -331,6 +331,8 @@ def pytest_runtestloop(session):
     return True
 `, "test_a.py": "def test_a(): pass\ndef test_b(): assert 0\n"}, ".", "", "test_a.py::test_a passed\ntest_a.py::test_b failed\n"},
 		"a summary that fails":          {map[string]string{"conftest.py": "def pytest_terminal_summary():\n    raise OSError('no report')\n", "test_a.py": two}, ".", "", "test_a.py::test_a passed\npytest:: error\n"},
+		"a mean of the tests that ran":  {map[string]string{"conftest.py": "ran = []\ndef pytest_runtest_call(): ran.append(1)\ndef pytest_sessionfinish(): 1 / len(ran)\n", "test_a.py": two}, ".", "", "test_a.py::test_a passed\n"},
+		"an exit where no test ran":     {map[string]string{"conftest.py": "import pytest\nran = []\ndef pytest_runtest_call(): ran.append(1)\ndef pytest_sessionfinish(): ran or pytest.exit('none', 7)\n", "test_a.py": two}, ".", "", "test_a.py::test_a passed\n"},
 		"an end after the last test":    {map[string]string{"conftest.py": "import os\ndef pytest_sessionfinish(session):\n    if not session.config.option.collectonly:\n        os._exit(3)\n", "test_a.py": two}, ".", "", "test_a.py::test_a passed\npytest:: error\n"},
 		"a failure after the last test": {map[string]string{"conftest.py": "def pytest_sessionfinish(session):\n    print('a file is left')\n    if not session.config.option.collectonly:\n        session.exitstatus = 1\n", "test_a.py": two}, ".", "", "test_a.py::test_a passed\npytest:: error\n"},
 	} {

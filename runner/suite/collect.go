@@ -138,6 +138,8 @@ func (s *session) collectionEnded(exit process.Exit) *collected {
 	const interrupted, noTests = 2, 5                             // exit codes of pytest
 	checked := exit.Code == testsFailed && len(s.found.items) > 0 // by a plugin that judges the session, in which nothing has run
 	switch {
+	case s.found.whole && len(s.found.items) > 0:
+		return nil // hooks at the end of a session may count on tests that ran, as for their mean time
 	case !s.done && s.found.importing != "":
 		return &collected{ID: s.found.importing, File: clipName(s.found.importing), Error: s.c.message(s.fellImporting(ending(exit, nil)))}
 	case s.done && (exit.Code == 0 || exit.Code == noTests || checked || len(s.found.order) > 0 && exit.Code <= interrupted):

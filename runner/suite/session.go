@@ -48,7 +48,7 @@ const (
 	kindError       = "error"       // a file that could not be collected
 	kindSkipped     = "skipped"     // a file that skipped itself
 	kindImporting   = "importing"   // a file is about to be imported
-	kindCollected   = "collected"   // tests are about to run
+	kindCollected   = "collected"   // tests are about to run, or would
 	kindMissing     = "missing"     // a case that was asked for and is not there
 	kindStart       = "start"       // of a test
 	kindAhead       = "ahead"       // which test comes next
@@ -129,6 +129,7 @@ type found struct {
 	imported  []string
 	unrun     []string
 	importing string // the file at hand
+	whole     bool   // the collection came to its end
 	listed    bool   // the interpreter knows all tests of the suite, and can run each of them
 }
 
@@ -193,7 +194,7 @@ func (s *session) line(line []byte) {
 		s.found.modules = append(e.Modules, s.found.modules...)
 		s.found.lacks += e.Text
 	case kindCollected:
-		s.found.importing, s.ahead = "", e.Ahead
+		s.found.importing, s.found.whole, s.ahead = "", true, e.Ahead
 	case kindStart:
 		s.running, s.down, s.since, s.from, s.told = e.ID, "", time.Time{}, s.seen, false
 	case kindAhead:

@@ -392,6 +392,8 @@ def hooks(pytest, plugin, needs, cover, machine):
 
         @pytest.hookimpl(hookwrapper=True, trylast=True)
         def pytest_runtestloop(self, session: "Session") -> "Iterator[None]":
+            if plugin.plan.get("collect"):
+                plugin.events.write("collected")
             yield
             if len(session.items) < len(plugin.order.all):
                 spare_snapshots(session.config, plugin.events)
