@@ -53,6 +53,7 @@ func TestWhereTestsBeginHidesNothingFromPytest(t *testing.T) {
 	for name, tree := range map[string]map[string]string{
 		"a package":           {"a/__init__.py": "", "a/logging.py": broken, "a/ftplib.py": broken, "a/pluggy.py": broken, "a/beside.py": "", "a/tests/test_a.py": "import beside, ftplib\ndef test_a(): pass"},
 		"a script":            {"a/random.py": broken, "a/tests/test_a.py": "import random\ndef test_a(): pass"},
+		"a py of yours":       {"a/py/__init__.py": own, "a/beside.py": "", "a/tests/test_a.py": "import beside\ndef test_a(tmpdir): pass"},
 		"a stray __init__.py": {"a/__init__.py": "", "a/setup.py": "", "a/ftplib.py": own, "a/tests/test_a.py": "from ftplib import OWN\ndef test_a(): pass"},
 		"a module of yours":   {"a/calendar.py": own, "a/tests/test_a.py": "from calendar import OWN\ndef test_a(): pass"},
 	} {

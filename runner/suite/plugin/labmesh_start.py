@@ -38,9 +38,10 @@ def breaks_pytest() -> bool:
 
 def give_way() -> None:
     """Has the standard library come before that directory where it breaks pytest. Before a package within a project, as tests/ with a
-    tests/http/, what is installed comes too. PYTHONSAFEPATH has all come first."""
+    tests/http/, what is installed comes too; so it does before a py/, since pytest needs its own. PYTHONSAFEPATH has all come first."""
     top = os.path.dirname(os.__file__)
     within = has("__init__.py") and start != here and os.path.basename(start) != "src" and not has("pyproject.toml", "setup.py", "setup.cfg")
+    within = within or has("py.py", "py/__init__.py") and breaks_pytest()
     library = [at for at in sys.path if at == top or os.path.basename(at) == "lib-dynload" or within and at.endswith("-packages")]
     if os.environ.get("PYTHONSAFEPATH"):
         sys.path.append(unlisted(sys.path.pop(0)))
