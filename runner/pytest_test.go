@@ -508,3 +508,23 @@ def test_memory():
 	c.want(t, "test_a.py::test_prints", labmesh.TestFailed, "left out here")
 	c.want(t, "test_a.py::test_memory", labmesh.TestPassed, "")
 }
+
+// TestASummaryMayMissTheTestsOfOtherInterpreters where none has passed in its own. Any other error at the end counts.
+func TestASummaryMayMissTheTestsOfOtherInterpreters(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const tests = "import pytest\ndef test_passes(): pass\ndef test_skips(): pytest.skip()\ndef test_fails(): assert 0\n"
+	for _, c := range []struct{ tests, summary, chosen, want string }{
+		{tests, "stats['passed']", "test_skips", "test_a.py::test_skips skipped\n"},
+		{tests, "1 / len(stats.get('passed', ()))", "test_fails", "test_a.py::test_fails failed\n"},
+		{tests, "stats['xpassed']", "test_passes", "test_a.py::test_passes passed\npytest:: error\n"},
+		{tests, "assert 'skipped' not in stats", "test_skips", "test_a.py::test_skips skipped\npytest:: error\n"},
+		{"def test_fails(): assert 0\n", "stats['passed']", "test_fails", "test_a.py::test_fails failed\npytest:: error\n"},
+	} {
+		conftest := "def pytest_terminal_summary(terminalreporter):\n    stats = terminalreporter.stats\n    " + c.summary + "\n"
+		got := runChunk(t, map[string]string{"conftest.py": conftest, "test_a.py": c.tests}, suite.Config{Framework: suite.Pytest, Paths: ids("."), Cases: ids("test_a.py::" + c.chosen)})
+		if excused := !strings.Contains(c.want, "pytest::"); got.verdicts() != c.want || excused != strings.Contains(string(got.outcome.Result), "a summary failed") {
+			t.Errorf("%s after %s:\n%s%s", c.summary, c.chosen, got.verdicts(), got.outcome.Result)
+		}
+	}
+}

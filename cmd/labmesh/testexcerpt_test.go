@@ -46,3 +46,18 @@ func TestWhatCouldNotBeCollectedIsNotCalledTests(t *testing.T) {
 		}
 	}
 }
+
+func TestAnErrorAtTheEndOfAPartOfTheSuiteHasAHint(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		id   string
+		ran  int
+		want bool
+	}{{"pytest", 2, true}, {"pytest", 1, false}, {"test_a.py::test_a", 2, false}} {
+		p := page{a: &app{noColor: true}, rep: &suiterun.Report{Ran: make([]suiterun.Ran, c.ran)}}
+		p.partial([]suite.Fault{{Reason: "after the last of its tests it failed: exit code 1", Cases: []*suite.Result{{Case: suite.Case{ID: c.id}}}}})
+		if strings.Contains(p.String(), "--shards 1") != c.want {
+			t.Errorf("%+v: %q", c, p.String())
+		}
+	}
+}

@@ -41,6 +41,7 @@ func (r *testRun) report(rep *suiterun.Report, ok bool, files []brought, covered
 	page.details(bad)
 	page.parted()
 	page.crowded(bad)
+	page.partial(bad)
 	page.undiscovered(p, slices.Concat(bad, broken))
 	page.uncollected(slices.DeleteFunc(slices.Clone(broken), func(f suite.Fault) bool { // it is there already
 		return f.Reason != "" && slices.ContainsFunc(bad, func(other suite.Fault) bool { return other.Reason == f.Reason })
@@ -157,6 +158,16 @@ func (p *page) crowded(faults []suite.Fault) {
 			p.advise("if tests that run at the same time share " + printable(what) + ": --exclusive runs one at a time on each worker, --shards 1 on all together")
 			return
 		}
+	}
+}
+
+// partial says what helps where pytest fails after its tests: it may have missed those of other interpreters.
+func (p *page) partial(faults []suite.Fault) {
+	atEnd := func(f suite.Fault) bool {
+		return f.Cases[0].Case.ID == string(suiterun.Pytest) && strings.Contains(f.Reason, "after the last")
+	}
+	if len(p.rep.Ran) > 1 && slices.ContainsFunc(faults, atEnd) {
+		p.advise("each interpreter ran a part of the tests. If a plugin or a conftest.py checks the whole session: --shards 1")
 	}
 }
 

@@ -249,6 +249,7 @@ class Plugin:
             text += self.unmet
         name = run.get("of", run["id"])
         self.times[name] += 1
+        self.status.passed = self.status.passed or verdict == "passed"
         self.events.write("end", **run, verdict=verdict, seconds=round(self.watch.own, 6), text=self.helpers.clip(self.helpers.with_root(text)), **properties(reports))
         reports[:], self.watch.own = [], 0
         if self.plan.get("fail_fast") and verdict in ("failed", "error") and name not in self.plan.get("quarantine", ()):
@@ -394,9 +395,10 @@ def hooks(pytest, plugin, needs, cover, machine):
         def pytest_runtestloop(self, session: "Session") -> "Iterator[None]":
             if plugin.plan.get("collect"):
                 plugin.events.write("collected")
-            yield
+            looped = yield
             if len(session.items) < len(plugin.order.all):
                 spare_snapshots(session.config, plugin.events)
+                plugin.status.of_part = None if looped.excinfo else int(session.testsfailed > 0)
             # pytest-cov is about to report. Until now a conftest.py may have changed what it is asked for.
             coverage = session.config.pluginmanager.get_plugin("_cov")
             if coverage is not None and not getattr(coverage.options, "no_cov", False):
@@ -661,8 +663,12 @@ def main():
         try:
             code = int(pytest.main(args, plugins=[plugin, hooks(pytest, plugin, needs, cover, machine)]))
         except Exception as e:  # as for a file that is found open at the end, under -W error: its traceback is too long to be kept
-            events.write("stopped", text="%s: %s" % (type(e).__name__, first_line(str(e))))
-            raise
+            why = "%s: %s" % (type(e).__name__, first_line(str(e)))
+            if not plugin.status.misses_passes(e):
+                events.write("stopped", text=why)
+                raise
+            events.write("warning", text="a summary failed in an interpreter in which no test had passed: " + why)
+            code = plugin.status.of_part
         failed_by = plugin.status.set_by
         if code == NO_TESTS and not plan.get("collect") and plugin.order.over is None:
             code = 0  # all that it was to run skipped itself, or others run it

@@ -1,4 +1,4 @@
-"""Notices a plugin that fails a session in which tests have failed too: these may be flaky, and the exit code is the same."""
+"""Tells why a plugin fails a session at its end. Where tests have failed too, these may be flaky, and the exit code is the same."""
 import sys
 from typing import TYPE_CHECKING
 
@@ -11,6 +11,12 @@ class Status:
 
     def __init__(self) -> None:
         self.set_by = ""  # the function that has failed the session for a reason of its own
+        self.passed = False  # whether a test has
+        self.of_part: int | None = None  # the exit code by its tests, once it has run a part of the suite
+
+    def misses_passes(self, e: Exception) -> bool:
+        """Whether an error at the end comes from summing up too few tests, as stats["passed"] or a rate of them does."""
+        return self.of_part is not None and not self.passed and isinstance(e, (ZeroDivisionError, KeyError, IndexError))
 
     def watch(self, session: "Session") -> None:
         if session.exitstatus == 1:
