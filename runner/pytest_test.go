@@ -333,6 +333,7 @@ def pytest_runtestloop(session):
 		"a summary that fails":          {map[string]string{"conftest.py": "def pytest_terminal_summary():\n    raise OSError('no report')\n", "test_a.py": two}, ".", "", "test_a.py::test_a passed\npytest:: error\n"},
 		"a mean of the tests that ran":  {map[string]string{"conftest.py": "ran = []\ndef pytest_runtest_call(): ran.append(1)\ndef pytest_sessionfinish(): 1 / len(ran)\n", "test_a.py": two}, ".", "", "test_a.py::test_a passed\n"},
 		"an exit where no test ran":     {map[string]string{"conftest.py": "import pytest\nran = []\ndef pytest_runtest_call(): ran.append(1)\ndef pytest_sessionfinish(): ran or pytest.exit('none', 7)\n", "test_a.py": two}, ".", "", "test_a.py::test_a passed\n"},
+		"tests by how verbose it is":    {map[string]string{"conftest.py": "def pytest_generate_tests(metafunc): metafunc.parametrize('n', [metafunc.config.option.verbose])\n", "test_a.py": "def test_a(n): pass\n"}, ".", "", "test_a.py::test_a[0] passed\n"},
 		"an end after the last test":    {map[string]string{"conftest.py": "import os\ndef pytest_sessionfinish(session):\n    if not session.config.option.collectonly:\n        os._exit(3)\n", "test_a.py": two}, ".", "", "test_a.py::test_a passed\npytest:: error\n"},
 		"a failure after the last test": {map[string]string{"conftest.py": "def pytest_sessionfinish(session):\n    print('a file is left')\n    if not session.config.option.collectonly:\n        session.exitstatus = 1\n", "test_a.py": two}, ".", "", "test_a.py::test_a passed\npytest:: error\n"},
 	} {

@@ -1,6 +1,10 @@
 package runner_test
 
 import (
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/labmesh/labmesh"
@@ -91,4 +95,41 @@ def pytest_report_teststatus(report):
 	c.want(t, f+"test_counts", labmesh.TestFailed, "a subtest")
 	c.want(t, f+"test_back", labmesh.TestPassed, "")
 	c.want(t, f+"test_back_and_bad", labmesh.TestFailed, "anew")
+}
+
+// TestAThreadOfAnImportIsWaitedForWhereAllTestsRan: elsewhere the tear-down that ends it may be another interpreter's.
+func TestAThreadOfAnImportIsWaitedForWhereAllTestsRan(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	tree := map[string]string{"test_a.py": `import threading, time, unittest
+threading.Thread(target=lambda: (threading.main_thread().join(), time.sleep(3))).start()
+class T(unittest.TestCase):
+    def test_a(self): pass
+    def test_b(self): pass
+`}
+	for _, f := range []suite.Framework{suite.Pytest, suite.Unittest} {
+		for cases, left := range map[string]bool{"test_a.py::T::test_a": true, "test_a.py::T::test_a test_a.py::T::test_b": false} {
+			t.Run(string(f)+" "+cases, func(t *testing.T) {
+				t.Parallel()
+				c := runChunk(t, tree, suite.Config{Framework: f, Paths: ids("."), Cases: ids(cases)})
+				if !c.outcome.OK || strings.Contains(string(c.outcome.Result), "threads had not ended 1 s") != left {
+					t.Errorf("%s%s", c.verdicts(), c.outcome.Result)
+				}
+			})
+		}
+	}
+}
+
+// TestALoopOfTheSuiteRunsNothingWhereTestsAreCollected, though it does not look at --collect-only.
+func TestALoopOfTheSuiteRunsNothingWhereTestsAreCollected(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	ran := filepath.Join(t.TempDir(), "ran")
+	c := runChunk(t, map[string]string{
+		"conftest.py": "def pytest_runtestloop(session):\n    for item in session.items:\n        item.ihook.pytest_runtest_protocol(item=item, nextitem=None)\n    return True\n",
+		"test_a.py":   "def test_a(): open(" + strconv.Quote(ran) + ", 'w').close()\n",
+	}, suite.Config{Framework: suite.Pytest, Collect: true, Paths: ids(".")})
+	if _, err := os.Stat(ran); err == nil || len(c.collected) != 1 {
+		t.Errorf("%v: %+v", err, c.collected)
+	}
 }

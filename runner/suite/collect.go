@@ -135,14 +135,13 @@ func (c *pyChunk) readListed() (ids []string, err error) {
 
 // collectionEnded is an error of the collection as a whole, or nil.
 func (s *session) collectionEnded(exit process.Exit) *collected {
-	const interrupted, noTests = 2, 5                             // exit codes of pytest
-	checked := exit.Code == testsFailed && len(s.found.items) > 0 // by a plugin that judges the session, in which nothing has run
+	const interrupted, noTests = 2, 5 // exit codes of pytest
 	switch {
 	case s.found.whole && len(s.found.items) > 0:
 		return nil // hooks at the end of a session may count on tests that ran, as for their mean time
 	case !s.done && s.found.importing != "":
 		return &collected{ID: s.found.importing, File: clipName(s.found.importing), Error: s.c.message(s.fellImporting(ending(exit, nil)))}
-	case s.done && (exit.Code == 0 || exit.Code == noTests || checked || len(s.found.order) > 0 && exit.Code <= interrupted):
+	case s.done && (exit.Code == 0 || exit.Code == noTests || len(s.found.order) > 0 && exit.Code <= interrupted):
 		return nil
 	}
 	return &collected{Error: s.c.message(fmt.Sprintf("%s could not collect: %s\n%s", s.c.conf.Framework, s.how(exit, nil), s.c.lastWords()+s.found.lacks))}

@@ -9,19 +9,33 @@ from _signal import (  # type: ignore[import-not-found]  # a suite may have a mo
 
 TYPE_CHECKING = False  # unittest starts sooner without typing
 if TYPE_CHECKING:
+    from threading import Thread
+
     from labmesh_events import Events
 
 THREADS_MAX = 8  # seconds; events.go kills it after 10
+EARLY_MAX = 1  # for those that imports have started, where the tests that end them may be another interpreter's
+
+early: "list[Thread]" = []
 
 
-def leave(events: "Events", code: int) -> None:
-    """Ends with a code, and comes to the exit handlers also where a thread never ends."""
-    def waited_for() -> "list[str]":
-        threading = sys.modules.get("threading")
-        return [t.name for t in threading.enumerate() if not t.daemon and t is not threading.main_thread()] if threading else []
+def waited_for() -> "list[Thread]":
+    threading = sys.modules.get("threading")
+    return [t for t in threading.enumerate() if not t.daemon and t is not threading.main_thread()] if threading else []
+
+
+def note_threads() -> None:
+    """Notes the threads that there are before the first test."""
+    early[:] = waited_for()
+
+
+def leave(events: "Events", code: int, part: bool) -> None:
+    """Ends with a code, after the suite or a part of it, and comes to the exit handlers also where a thread never ends."""
+    left = waited_for()
+    seconds = EARLY_MAX if part and left and all(t in early for t in left) else THREADS_MAX
 
     def give_up(*_: object) -> None:
-        text = "threads had not ended %d s after the last test: %s" % (THREADS_MAX, ", ".join(waited_for()))
+        text = "threads had not ended %d s after the last test: %s" % (seconds, ", ".join(t.name for t in waited_for()))
         events.write("warning", text=text)
         raise TimeoutError(text)
 
@@ -31,5 +45,5 @@ def leave(events: "Events", code: int) -> None:
 
     atexit.register(handlers_begin)  # the last is called first
     signal(SIGALRM, give_up)
-    alarm(THREADS_MAX)
+    alarm(seconds)
     raise SystemExit(code)  # a test may have left a mock for sys.exit

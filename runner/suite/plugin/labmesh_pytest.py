@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
+from labmesh_exit import leave, note_threads
 from labmesh_order import Order, tear_down
 from labmesh_reports import final, judge, properties, reason, sections, subtest
 from labmesh_seat import seated
@@ -384,10 +385,8 @@ def hooks(pytest, plugin, needs, cover, machine):
                     setattr(config.option, name, value)
             if not os.path.abspath(getattr(config.option, "basetemp", None) or ".").startswith(plugin.helpers.here):
                 config.option.basetemp = None  # pytest would clear it while other interpreters use it
-            if hasattr(config.option, "color"):  # not as arguments: under -p no:terminal there are no such
-                config.option.verbose -= 2 if plugin.plan.get("collect") else 0
-                if not any(arg.startswith("--color") for arg in plugin.plan.get("args", [])):
-                    config.option.color = "no"
+            if hasattr(config.option, "color") and not any(arg.startswith("--color") for arg in plugin.plan.get("args", [])):
+                config.option.color = "no"  # not as an argument: under -p no:terminal there is no such
             self.required = getattr(getattr(config.pluginmanager.get_plugin("_cov"), "options", None), "cov_fail_under", None)
             yield
 
@@ -395,6 +394,8 @@ def hooks(pytest, plugin, needs, cover, machine):
         def pytest_runtestloop(self, session: "Session") -> "Iterator[None]":
             if plugin.plan.get("collect"):
                 plugin.events.write("collected")
+                session.items = []  # a loop of the suite's own may not look at --collect-only
+            note_threads()
             looped = yield
             if len(session.items) < len(plugin.order.all):
                 spare_snapshots(session.config, plugin.events)
@@ -470,6 +471,8 @@ def hooks(pytest, plugin, needs, cover, machine):
         @pytest.hookimpl(hookwrapper=True, tryfirst=True)
         def pytest_collection_finish(self, session: "Session") -> "Iterator[None]":
             # Not earlier: a conftest.py may wrap pytest_collection_modifyitems, and here prepare each test, or drop it.
+            if plugin.plan.get("collect"):
+                session.config.option.verbose = -2  # else it prints them all
             yield
             if hasattr(session.config, "labmesh_session"):  # else the collection broke off
                 settle_names(session.items, plugin, pytest.File)
@@ -631,7 +634,6 @@ def main():
     import labmesh_machine as machine
     import labmesh_needs as needs
     from labmesh_compiled import keep_compiled, keep_rewritten
-    from labmesh_exit import leave
     from labmesh_installed import install
     from labmesh_start import give_way
     from labmesh_times import Stopwatch
@@ -655,7 +657,7 @@ def main():
     if plan.get("collect"):
         args += ["--collect-only"]
     args += paths + given  # in this order: an option such as --cov would take a path for its value
-    code, failed_by, watch = 0, "", Stopwatch(helpers.clock)
+    code, failed_by, part, watch = 0, "", False, Stopwatch(helpers.clock)
     if paths:
         plugin = Plugin(pytest, helpers, plan, events, watch)
         sys.argv[:] = as_typed(paths, given)
@@ -669,7 +671,7 @@ def main():
                 raise
             events.write("warning", text="a summary failed in an interpreter in which no test had passed: " + why)
             code = plugin.status.of_part
-        failed_by = plugin.status.set_by
+        failed_by, part = plugin.status.set_by, plugin.status.of_part is not None
         if code == NO_TESTS and not plan.get("collect") and plugin.order.over is None:
             code = 0  # all that it was to run skipped itself, or others run it
         plugin.end_unfinished()
@@ -678,7 +680,7 @@ def main():
         if access(plan["coverage"], os.F_OK):
             cover.free_of_place(plan["coverage"])
     events.write("done", code=code, text=failed_by, setups=watch.setups())
-    leave(events, code)
+    leave(events, code, part)
 
 
 if __name__ == "__main__":  # children that are spawned import this file too

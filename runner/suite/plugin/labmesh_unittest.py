@@ -11,7 +11,7 @@ import labmesh_events as helpers
 import labmesh_machine as machine
 import labmesh_modules  # noqa: F401  # it notes the path before that changes
 from labmesh_compiled import keep_compiled
-from labmesh_exit import leave
+from labmesh_exit import leave, note_threads
 from labmesh_installed import install
 
 sys.path.remove(HERE)
@@ -220,7 +220,10 @@ def main():
         claims.know(every)
         helpers.list_all(plan, events, [entry.name for entry in every])
     code, setups = 0, {}
-    if not plan.get("collect"):
+    note_threads()
+    if plan.get("collect"):
+        events.write("collected")
+    else:
         have = {entry.name for entry in tests}
         for name in plan.get("cases", ()):
             if name not in have:
@@ -246,7 +249,7 @@ def main():
             raise
         code, setups = 0 if result.wasSuccessful() else 1, result.watch.setups()
     events.write("done", code=code, setups=setups)
-    leave(events, code)
+    leave(events, code, bool(plan.get("collect")) or len(tests) < len(every))
 
 
 if __name__ == "__main__":  # children that are spawned import this file too
