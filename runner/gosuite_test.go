@@ -3,6 +3,7 @@ package runner_test
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -232,6 +233,7 @@ func TestGoFindsEachChunkAtTheSamePlace(t *testing.T) {
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"testing"
 )
@@ -281,15 +283,15 @@ func TestGoSuiteSaysWhatItCovers(t *testing.T) {
 		conf suite.Config
 		want string
 	}{
-		"packages without tests": {suite.Config{Collect: true, Args: []string{"-cover"}}, "mode: set\nexample.com/x/none/n.go:3.11,3.12 0 0\n"},
-		"one of two tests":       {suite.Config{Cases: []string{"./a::Test1"}, Args: []string{"-coverprofile", "c.out"}}, "mode: set\nexample.com/x/a/a.go:3.19,4.11 1 1\nexample.com/x/a/a.go:4.11,6.3 1 0\nexample.com/x/a/a.go:7.2,7.10 1 1\n"},
-		"a program for each":     {suite.Config{Cases: []string{"./a::Test1", "./a::Test2/x"}, Args: []string{"-covermode=count"}}, "mode: count\nexample.com/x/a/a.go:3.19,4.11 1 2\nexample.com/x/a/a.go:4.11,6.3 1 1\nexample.com/x/a/a.go:7.2,7.10 1 1\n"},
+		"packages without tests": {suite.Config{Collect: true, Args: []string{"-cover"}}, "mode: set\nexample.com/x/none/n.go:3 0 0\n"},
+		"one of two tests":       {suite.Config{Cases: []string{"./a::Test1"}, Args: []string{"-coverprofile", "c.out"}}, "mode: set\nexample.com/x/a/a.go:4 1 1\nexample.com/x/a/a.go:6 1 0\nexample.com/x/a/a.go:7 1 1\n"},
+		"a program for each":     {suite.Config{Cases: []string{"./a::Test1", "./a::Test2/x"}, Args: []string{"-covermode=count"}}, "mode: count\nexample.com/x/a/a.go:4 1 2\nexample.com/x/a/a.go:6 1 1\nexample.com/x/a/a.go:7 1 1\n"},
 		"nobody asked":           {suite.Config{Cases: []string{"./a::Test1"}}, ""},
 	} {
 		c.conf.Framework = suite.Go
 		got := b.run(t, b.attempt(t, tree, c.conf))
 		profile, _ := os.ReadFile(filepath.Join(got.a.Keep(), "cover.out"))
-		if string(profile) != c.want {
+		if regexp.MustCompile(`[\d.]+,(\d+)\.\d+`).ReplaceAllString(string(profile), "$1") != c.want { // a block by its last line: Go 1.27 leaves out its braces
 			t.Errorf("%s: %s%s%+v", name, profile, got.verdicts(), got.outcome)
 		}
 		if _, err := os.Stat(filepath.Join(got.a.Work(), "c.out")); err == nil {

@@ -58,7 +58,7 @@ def test_none(): pass
 func TestGoKeepsAttributes(t *testing.T) {
 	t.Parallel()
 	needProgram(t, "go")
-	c := runChunk(t, map[string]string{"go.mod": goTree["go.mod"], "a_test.go": `package a
+	c := runChunk(t, map[string]string{"go.mod": "module example.com/x\n\ngo 1.25\n", "a_test.go": `package a
 import "testing"
 func TestA(t *testing.T) {
 	t.Attr("key", "X 1")

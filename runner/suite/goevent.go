@@ -17,6 +17,7 @@ type goEvent struct {
 	Test        string
 	Elapsed     float64
 	Output      string
+	OutputType  string // from Go 1.27 on
 	FailedBuild string
 	Key, Value  string // of t.Attr
 }
@@ -43,6 +44,7 @@ func usualEvent(line string) (e goEvent, ok bool) {
 	rest := fields(line)
 	when := rest.text(`{"Time":`)
 	e.Action, e.Package, e.Test, e.Output = rest.text(`,"Action":`), rest.text(`,"Package":`), rest.text(`,"Test":`), rest.text(`,"Output":`)
+	e.OutputType = rest.text(`,"OutputType":`)
 	return e, (rest == "}" || rest == `,"Elapsed":0}`) && e.Action != "" && utf8.ValidString(line) && e.Time.UnmarshalText([]byte(when)) == nil
 }
 

@@ -11,6 +11,7 @@ func FuzzGoEventsReadAsByPackageJSON(f *testing.F) {
 	for _, end := range []string{
 		`}`, `,"Test":"TestA/ü","Output":"\t\u003c\"a\\\n"}`, `,"Output":"\ud83d\ude00"}`, `,"Output":"\/"}`, ",\"Output\":\"\xff\"}",
 		`,"Test":"TestA","Elapsed":0}`, `,"Elapsed":0.5}`, `,"Elapsed":0,"FailedBuild":"m"}`, `,"Output":"a","Test":"b"}`, `,"Action":"fail"}`,
+		`,"Test":"TestA","Output":"=== RUN   TestA\n","OutputType":"frame"}`,
 	} {
 		f.Add(end)
 	}
@@ -24,6 +25,15 @@ func FuzzGoEventsReadAsByPackageJSON(f *testing.F) {
 			t.Errorf("%+v, want %+v", got, want)
 		}
 	})
+}
+
+func TestEventsOfEachSubtestAreReadTheQuickWay(t *testing.T) {
+	t.Parallel()
+	for _, end := range []string{`,"Test":"A","Output":"=== RUN   A\n"}`, `,"Test":"A","Output":"=== RUN   A\n","OutputType":"frame"}`, `,"Test":"A","Elapsed":0}`} {
+		if _, ok := usualEvent(eventHead + end); !ok {
+			t.Error(end)
+		}
+	}
 }
 
 func BenchmarkGoEvent(b *testing.B) {

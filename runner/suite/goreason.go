@@ -14,11 +14,45 @@ import (
 const sourceBytesMax = 4 << 20
 
 var (
-	// goLogged begins what a test has said by t.Log, t.Error and the like. Go does not tell which of them it was: the source does.
+	// goLogged begins what a test has said by t.Log, t.Error and the like. Before 1.27 only the source tells which of them it was.
 	goLogged = regexp.MustCompile(`(?m)(?:\A|^ {4})([\pL\pN_.-]+\.go):(\d+):`)
 	goLogs   = regexp.MustCompile(`\.Logf?\(`)
 	goEnds   = regexp.MustCompile(`\b(t|tb|tt|f|T\(\))\.(Error|Fatal|Skip)f?\(|\b(?i:assert|require|expect|check)`)
+	// goColour is what Go 1.27 leaves of a colour that a test has printed, and goReset of its end.
+	goColour = regexp.MustCompile(`\x1b?\[\d\d?(;\d+)*m`)
+	goReset  = regexp.MustCompile(`[^\x1b]\[0m($|[^s\]])`)
 )
+
+// goText is what a test has printed.
+type goText struct {
+	keepEnds
+	failure keepEnds // its first call of t.Error or t.Fatal, where Go tells that
+	within  bool     // more of that may follow
+}
+
+func (t *goText) take(e goEvent) {
+	t.add(e.Output)
+	begins := e.OutputType == "error" && len(t.failure.head) == 0 && goLogged.MatchString(e.Output) // binary output may have Go's mark too
+	if t.within = begins || t.within && e.OutputType == "error-continue"; t.within {
+		t.failure.add(e.Output)
+	}
+}
+
+// message is the text of a test in dir that did not pass, with its reason first. Secrets are hidden before: nobody would know a part of one.
+func (t *goText) message(s goSources, dir string, secrets map[string]string) string {
+	hide := output.NewRedactor(secrets)
+	text, failure := strings.TrimSpace(hide.String(t.String())), strings.TrimSpace(hide.String(t.failure.String()))
+	if goReset.MatchString(text) {
+		text, failure = goColour.ReplaceAllString(text, ""), goColour.ReplaceAllString(failure, "")
+	}
+	switch {
+	case failure == "" || strings.Contains(text, raceLine):
+		return s.reasonFirst(dir, text)
+	case strings.HasPrefix(text, failure):
+		return text
+	}
+	return junit.Reason(failure) + "\n\n" + text
+}
 
 // goSources are the lines of the files that were read, by their paths.
 type goSources map[string][]string
@@ -40,9 +74,7 @@ func (s goSources) line(path, number string) string {
 
 // reasonFirst has the output of a test that did not pass begin with why: the first line that a check has written, or else the last
 // that is not known to be a mere log, or else its last words. A test may have printed much before.
-// Secrets are hidden first: nobody would know a part of one.
-func (s goSources) reasonFirst(dir, text string, secrets map[string]string) string {
-	text = output.NewRedactor(secrets).String(text)
+func (s goSources) reasonFirst(dir, text string) string {
 	from, own, logged := -1, false, -1
 	for _, m := range goLogged.FindAllStringSubmatchIndex(text, -1) {
 		source := s.line(filepath.Join(dir, text[m[2]:m[3]]), text[m[4]:m[5]])

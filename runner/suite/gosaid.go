@@ -73,12 +73,10 @@ func (s *goSaid) all() string {
 	return s.text.String() + strings.Join(slices.Sorted(maps.Values(s.failed)), "")
 }
 
-// addTo adds text to that of one name.
-func addTo(texts map[string]*keepEnds, name, text string) {
-	k := texts[name]
-	if k == nil {
-		k = &keepEnds{}
-		texts[name] = k
+// textOf is the text of one name, which may be new.
+func textOf[T any](texts map[string]*T, name string) *T {
+	if texts[name] == nil {
+		texts[name] = new(T)
 	}
-	k.add(text)
+	return texts[name]
 }

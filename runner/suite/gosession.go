@@ -82,7 +82,7 @@ func (s *goSession) event(e goEvent) {
 		return
 	}
 	if e.Action == "build-output" {
-		addTo(s.said.builds, e.ImportPath, e.Output)
+		textOf(s.said.builds, e.ImportPath).add(e.Output)
 		return
 	}
 	top, _, _ := strings.Cut(e.Test, "/")
@@ -100,7 +100,7 @@ func (s *goSession) event(e goEvent) {
 			s.c.startTook(s.dirOf, e.Time.Sub(s.began))
 		}
 		s.built = true
-		s.tests[top] = &goTest{from: s.c.log.at, texts: map[string]*keepEnds{}, open: map[string]bool{}, forks: map[string]bool{}}
+		s.tests[top] = &goTest{from: s.c.log.at, texts: map[string]*goText{}, open: map[string]bool{}, forks: map[string]bool{}}
 		s.order = append(s.order, top)
 	case s.tests[top] != nil:
 		s.ofTest(s.tests[top], top, e)
@@ -159,7 +159,7 @@ func (s *goSession) ofTest(t *goTest, top string, e goEvent) {
 		case strings.HasPrefix(e.Output, "panic: ") && t.failed == e.Test:
 			t.panics = true
 		}
-		addTo(t.texts, e.Test, e.Output)
+		textOf(t.texts, e.Test).take(e)
 	case "attr":
 		t.attribute(e)
 	case "pass", "fail", "skip":
@@ -173,7 +173,7 @@ func (s *goSession) end(t *goTest, top string, e goEvent) {
 	v.verdict = map[string]labmesh.TestVerdict{"pass": labmesh.TestPassed, "fail": labmesh.TestFailed, "skip": labmesh.TestSkipped}[e.Action]
 	if k := t.texts[e.Test]; k != nil && e.Action != "pass" {
 		if v.message = strings.TrimSpace(k.String()); !t.panics {
-			v.message = s.c.sources.reasonFirst(filepath.Join(s.c.a.Work(), filepath.FromSlash(s.dirOf)), v.message, s.c.a.Secrets)
+			v.message = k.message(s.c.sources, filepath.Join(s.c.a.Work(), filepath.FromSlash(s.dirOf)), s.c.a.Secrets)
 		}
 	}
 	if e.Action == "fail" && t.panics && e.Test == top {

@@ -18,7 +18,7 @@ type goTest struct {
 	told   bool          // the supervisor has written that it ran past its timeout
 	paused bool
 	from   int64 // where its output begins in the log
-	texts  map[string]*keepEnds
+	texts  map[string]*goText
 	failed string          // the test or subtest whose failure was said last
 	panics bool            // its program panicked in it
 	subs   []verdict       // of its subtests

@@ -27,7 +27,7 @@ func TestTheReasonOfAGoTestIsNoLineOfItsLog(t *testing.T) {
 		"--- FAIL: TestA (0.00s)":                                                                     "",
 		"a_test.go:1: said before t.Fail":                                                             "a_test.go:1: said before t.Fail",
 	} {
-		if got := sources.reasonFirst(dir, text, nil); junit.Reason(got) != want || !strings.HasSuffix(got, text) {
+		if got := sources.reasonFirst(dir, text); junit.Reason(got) != want || !strings.HasSuffix(got, text) {
 			t.Errorf("%q, want the reason %q", got, want)
 		}
 	}
@@ -37,8 +37,40 @@ func TestAReasonThatIsCutHasNoPartOfASecret(t *testing.T) {
 	t.Parallel()
 	secrets := map[string]string{"KEY": strings.Repeat("Z", 700), "LINES": "YYYY\nYYYY\nZZZ"}
 	for _, text := range []string{"noise\n    a_test.go:2: refused:\n        " + secrets["KEY"], "noise\n" + secrets["LINES"]} {
-		if reason := junit.Reason(goSources{}.reasonFirst(t.TempDir(), text, secrets)); !strings.Contains(reason, "[secret ") || strings.Contains(reason, "Z") {
-			t.Errorf("the reason is %q", reason)
+		for _, kind := range []string{"", "error"} {
+			var printed goText
+			noise, rest, _ := strings.Cut(text, "\n")
+			printed.take(goEvent{Output: noise + "\n"})
+			printed.take(goEvent{Output: rest, OutputType: kind})
+			if reason := junit.Reason(printed.message(goSources{}, t.TempDir(), secrets)); !strings.Contains(reason, "[secret ") || strings.Contains(reason, "Z") {
+				t.Errorf("the reason is %q", reason)
+			}
+		}
+	}
+}
+
+// TestANewerGoTellsTheReasonOfATest: the events are as Go 1.27 has them.
+func TestANewerGoTellsTheReasonOfATest(t *testing.T) {
+	t.Parallel()
+	logs, fails := goEvent{Output: "    a_test.go:1: noise\n"}, goEvent{Output: "    a_test.go:2: differs:\n", OutputType: "error"}
+	more, much := goEvent{Output: "        1\n", OutputType: "error-continue"}, goEvent{Output: strings.Repeat(logs.Output, 1000)}
+	for _, c := range []struct {
+		events []goEvent
+		want   string
+	}{
+		{[]goEvent{fails, more, logs}, "a_test.go:2: differs: 1"},
+		{[]goEvent{much, fails, more, much}, "a_test.go:2: differs: 1"},
+		{[]goEvent{logs, fails, more, {Output: "    a_test.go:3: later\n", OutputType: "error"}, more}, "a_test.go:2: differs: 1"},
+		{[]goEvent{{Output: "binary\n", OutputType: "error"}, more, fails, more}, "a_test.go:2: differs: 1"},
+		{[]goEvent{{Output: "[38;5;9mno database[0m\n"}}, "no database"},
+		{[]goEvent{{Output: "rate(x[5m]) took [0ms 1ms]\n"}}, "rate(x[5m]) took [0ms 1ms]"},
+	} {
+		var printed goText
+		for _, e := range c.events {
+			printed.take(e)
+		}
+		if got := junit.Reason(printed.message(goSources{}, t.TempDir(), nil)); got != c.want {
+			t.Errorf("%q, want %q", got, c.want)
 		}
 	}
 }
