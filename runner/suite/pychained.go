@@ -120,7 +120,8 @@ func (p *pyFile) chained(text string) bool {
 		}
 		tests, names = append(tests, f), append(names, f.name)
 	}
-	return areSteps(names) || slices.ContainsFunc(p.functions, (*pyFunction).setsAndSkips) || p.passesVariables(tests) || p.passesByName(tests)
+	return areSteps(names) || slices.ContainsFunc(p.functions, (*pyFunction).setsAndSkips) || slices.ContainsFunc(p.functions, p.clearsAfterTests) ||
+		p.passesVariables(tests) || p.passesByName(tests)
 }
 
 // passesVariables reports whether a test needs a variable that an earlier one has set.

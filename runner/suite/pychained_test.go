@@ -116,3 +116,21 @@ func FuzzAnyTextCanBeLookedAtForChains(f *testing.F) {
 }
 
 func pyChained(text string) bool { return readPython(text, nil).chained(text) }
+
+func TestATearDownThatCountsOnWhatTestsMadeChainsThem(t *testing.T) {
+	t.Parallel()
+	const tests = "def test_a(): save()\ndef test_b(): pass\n"
+	for text, want := range map[string]bool{
+		"def teardown_module():\n    os.remove('a.db')\n":                                        true,
+		"class T:\n    @classmethod\n    def tearDownClass(cls): shutil.rmtree(OUT)\n":           true,
+		"def teardown_module():\n    if os.path.exists('a.db'):\n        os.remove('a.db')\n":    false,
+		"def teardown_module():\n    shutil.rmtree(OUT, ignore_errors=True)\n":                   false,
+		"def setUpModule():\n    os.mkdir(OUT)\ndef tearDownModule():\n    shutil.rmtree(OUT)\n": false,
+		"class T:\n    def tearDownClass(cls): shutil.rmtree(cls.dir)\n":                         false,
+		"class T:\n    def tearDown(self): os.remove('a.db')\n":                                  false,
+	} {
+		if got := pyChained(text + tests); got != want {
+			t.Errorf("%v:\n%s", got, text)
+		}
+	}
+}

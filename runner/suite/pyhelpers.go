@@ -13,6 +13,9 @@ var (
 		`^os\.environ\[(["']\w+["'])\] ?=[^=]|config\.cache\.set\((["'][^"']+["'])`)
 	pyRemoves = regexp.MustCompile(`\b(remove|unlink|rmtree|chdir|isolated_filesystem|del|pop|finally)\b`)
 	pyLoads   = regexp.MustCompile(`\b(open|exists|is_?file|read_\w+|load\w*|getenv|(environ|cache)\.get)\(|environ\[`)
+	pyDown    = regexp.MustCompile(`^(?i:tear_?down_?(class|module))$`)
+	pyClears  = regexp.MustCompile(`^(?:os\.(?:remove|unlink|rmdir)|(?:shutil\.)?rmtree)\(([A-Z_]+|["'][^"']+["'])\)`)
+	pyGuards  = regexp.MustCompile(`^(if|try|with|for)\b`)
 )
 
 // helpersOf are the functions of the file that a test calls, as far as their names tell which.
@@ -70,6 +73,19 @@ func (p *pyFile) passesByName(tests []*pyFunction) bool {
 		}
 	}
 	return false
+}
+
+// clearsAfterTests reports whether a function that runs after several tests removes a file that only tests may have made, and counts on it.
+func (p *pyFile) clearsAfterTests(down *pyFunction) bool {
+	if !pyDown.MatchString(down.name) || slices.ContainsFunc(down.lines, pyGuards.MatchString) {
+		return false
+	}
+	return slices.ContainsFunc(down.lines, func(line string) bool {
+		m := pyClears.FindStringSubmatch(line)
+		return m != nil && !slices.ContainsFunc(p.functions, func(up *pyFunction) bool {
+			return strings.HasPrefix(strings.ToLower(up.name), "setup") && pyNames(strings.Join(up.lines, "\n"), m[1])
+		})
+	})
 }
 
 // writes are the files and keys that a function writes, as its source names them.
