@@ -518,6 +518,8 @@ func TestASummaryMayMissTheTestsOfOtherInterpreters(t *testing.T) {
 	for _, c := range []struct{ tests, summary, chosen, want string }{
 		{tests, "stats['passed']", "test_skips", "test_a.py::test_skips skipped\n"},
 		{tests, "1 / len(stats.get('passed', ()))", "test_fails", "test_a.py::test_fails failed\n"},
+		{tests, "max(stats.get('passed', ()))", "test_skips", "test_a.py::test_skips skipped\n"},
+		{tests, "raise ValueError('no skips')", "test_skips", "test_a.py::test_skips skipped\npytest:: error\n"},
 		{tests, "stats['xpassed']", "test_passes", "test_a.py::test_passes passed\npytest:: error\n"},
 		{tests, "assert 'skipped' not in stats", "test_skips", "test_a.py::test_skips skipped\npytest:: error\n"},
 		{"def test_fails(): assert 0\n", "stats['passed']", "test_fails", "test_a.py::test_fails failed\npytest:: error\n"},

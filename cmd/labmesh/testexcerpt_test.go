@@ -50,14 +50,28 @@ func TestWhatCouldNotBeCollectedIsNotCalledTests(t *testing.T) {
 func TestAnErrorAtTheEndOfAPartOfTheSuiteHasAHint(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		id   string
-		ran  int
-		want bool
-	}{{"pytest", 2, true}, {"pytest", 1, false}, {"test_a.py::test_a", 2, false}} {
+		id, message string
+		ran         int
+		want        bool
+	}{
+		{"pytest", "", 2, true}, {"pytest", "", 1, false},
+		{"test_a.py::test_a", "in teardown: fixture db of the session\n", 2, true}, {"test_a.py::test_a", "in teardown: fixture db of test_a.py\n", 2, false},
+	} {
 		p := page{a: &app{noColor: true}, rep: &suiterun.Report{Ran: make([]suiterun.Ran, c.ran)}}
-		p.partial([]suite.Fault{{Reason: "after the last of its tests it failed: exit code 1", Cases: []*suite.Result{{Case: suite.Case{ID: c.id}}}}})
+		p.partial([]suite.Fault{{Reason: "after the last of its tests it failed: exit code 1", Cases: []*suite.Result{{Case: suite.Case{ID: c.id}, Runs: []suite.Run{{TestCase: labmesh.TestCase{Message: c.message}}}}}}})
 		if strings.Contains(p.String(), "--shards 1") != c.want {
 			t.Errorf("%+v: %q", c, p.String())
 		}
+	}
+}
+
+func TestAGoPackageThatFailsAfterSomeOfItsTestsHasAHint(t *testing.T) {
+	t.Parallel()
+	p := page{a: &app{noColor: true}, rep: &suiterun.Report{Framework: suiterun.Go, Results: []suite.Result{
+		{Case: suite.Case{ID: "./a::TestA", File: "./a"}, Verdict: labmesh.TestPassed, Runs: []suite.Run{{Source: suite.Source{Task: "one"}}}},
+		{Case: suite.Case{ID: "./a", File: "./a"}, Verdict: labmesh.TestError, Runs: []suite.Run{{Source: suite.Source{Task: "two"}}}},
+	}}}
+	if p.parted(); !strings.Contains(p.String(), "other processes ran some tests of ./a. ") {
+		t.Errorf("%q", p.String())
 	}
 }

@@ -148,6 +148,10 @@ func (p *page) parted() {
 	if p.rep.Framework == suiterun.Go {
 		others, file = "processes", "package"
 	}
+	if r.Case.ID == r.Case.File {
+		p.advise("other " + others + " ran some tests of " + printable(r.Case.ID) + ". If it needs all at its end: --together file")
+		return
+	}
 	p.advise("other " + others + " ran tests that are before " + printable(r.Case.ID) + " in its " + file + ". If it needs them: --together file")
 }
 
@@ -161,13 +165,14 @@ func (p *page) crowded(faults []suite.Fault) {
 	}
 }
 
-// partial says what helps where pytest fails after its tests: it may have missed those of other interpreters.
+// partial says what helps where pytest fails after its tests, or a fixture of all does: it may have missed those of other interpreters.
 func (p *page) partial(faults []suite.Fault) {
 	atEnd := func(f suite.Fault) bool {
-		return f.Cases[0].Case.ID == string(suiterun.Pytest) && strings.Contains(f.Reason, "after the last")
+		first := f.Cases[0]
+		return first.Case.ID == string(suiterun.Pytest) && strings.Contains(f.Reason, "after the last") || strings.HasSuffix(junit.SharedTearDown(first.Last().Message), " of the session")
 	}
 	if len(p.rep.Ran) > 1 && slices.ContainsFunc(faults, atEnd) {
-		p.advise("each interpreter ran a part of the tests. If a plugin or a conftest.py checks the whole session: --shards 1")
+		p.advise("each interpreter ran a part of the tests. If the end of the session counts on all of them: --shards 1")
 	}
 }
 
