@@ -2,6 +2,8 @@ package runner_test
 
 import (
 	"maps"
+	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/labmesh/labmesh/runner/suite"
@@ -81,6 +83,28 @@ func TestTheTestsOfAnOverlayAreCollected(t *testing.T) {
 	}, suite.Config{Framework: suite.Go, Collect: true, Args: ids("-overlay o.json")}).collected
 	if len(got) != 2 || got[0].ID != "./a::TestOther" || got[1].ID != "./a::TestMore" {
 		t.Errorf("%+v", got)
+	}
+}
+
+// TestTheTestsOfANewerGoAreCollected: GOFLAGS has Go read other files here than labmesh does.
+func TestTheTestsOfANewerGoAreCollected(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	const head, tests = "package a\nimport \"testing\"\n", "func TestA(*testing.T) {}\nfunc BenchmarkA(*testing.B) {}\nfunc Example() {\n// Output:\n}\n"
+	b := newBed(t)
+	a := b.attempt(t, map[string]string{
+		"go.mod": "module m\n", "o.json": `{"Replace": {"a/a_test.go": "known", "b/b_test.go": "known"}}`, "known": head + tests,
+		"a/a_test.go": head + strings.Repeat("func (T) Map[P any]() {}\n", 20) + "func TestRead(*testing.T) {}\n",
+		"b/b_test.go": head + "enum Colour { Red }\n" + tests,
+		"c/c_test.go": head + "enum Colour { Red }\n" + tests,
+	}, suite.Config{Framework: suite.Go, Collect: true, Paths: ids("./...")})
+	a.Task.Spec.Env = map[string]string{"GOFLAGS": "-overlay=o.json"}
+	var got []string
+	for _, l := range b.run(t, a).collected {
+		got = append(got, l.ID+" "+strconv.FormatBool(l.Error != ""))
+	}
+	if want := "./a::TestRead false, ./b::TestA false, ./b::Example false, ./c true"; strings.Join(got, ", ") != want {
+		t.Errorf("%s, want %s", got, want)
 	}
 }
 

@@ -6,9 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"go/ast"
-	"go/doc"
-	"go/parser"
+	"go/scanner"
 	"go/token"
 	"io"
 	"os"
@@ -18,8 +16,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/output"
@@ -144,12 +140,16 @@ func (c *goChunk) listGo(ctx context.Context, n int, m *goAsked) (list []collect
 	collide(packages)
 	home := filepath.Join(c.a.Work(), filepath.FromSlash(m.home))
 	overlay := ReadGoOverlay(pathFrom(home, GoValue(c.conf.Args, "overlay")))
-	for _, p := range packages {
+	for i, p := range packages {
 		dir := filepath.Join(c.a.Work(), filepath.FromSlash(p.at))
 		names, state, err := readGoTests(dir, overlay.files(home, dir, slices.Concat(p.TestGoFiles, p.XTestGoFiles)))
 		if p.misnamed() {
 			list = append(list, collected{ID: p.at, File: clipName(p.at), Error: c.message(p.Error.Err)})
 			continue
+		}
+		if _, unread := errors.AsType[scanner.ErrorList](err); unread && p.Error == nil {
+			names, err = c.askForTests(ctx, c.file(fmt.Sprintf("tests.%d.%d", n, i)), m.home, p.ImportPath)
+			state.long = true
 		}
 		if err != nil || p.Error != nil {
 			rest = append(rest, p) // Go says best what is wrong
@@ -182,6 +182,25 @@ func (c *goChunk) listGo(ctx context.Context, n int, m *goAsked) (list []collect
 		}
 	}
 	return list, rest, o, nil
+}
+
+// askForTests has the test program of a package list its tests: the Go of this machine may know a syntax that labmesh does not.
+func (c *goChunk) askForTests(ctx context.Context, file, home, pkg string) ([]string, error) {
+	limited, cancel := context.WithTimeout(ctx, listMax)
+	defer cancel()
+	exit, err := c.m.Launch(limited, c.a, c.goInto(file, home, slices.Concat([]string{"test", "-json=false", "-list=.", pkg}, c.flags.rest, c.flags.own)))
+	if err != nil || exit.Code != 0 || exit.Signal != 0 {
+		return nil, errors.Join(err, errors.New(ending(exit, nil)))
+	}
+	f, err := c.a.OpenShared(file, os.O_RDONLY)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, listedBytesMax))
+	return slices.DeleteFunc(unique(strings.Split(string(text), "\n")), func(line string) bool {
+		return !token.IsIdentifier(line) || !goNamed(line, "Test") && !goNamed(line, "Fuzz") && !goNamed(line, "Example")
+	}), err
 }
 
 // findsRaces reports whether the race detector is on.
@@ -285,93 +304,4 @@ func (c *goChunk) runRest(ctx context.Context, n int, home string, rest []goPack
 		list = append(list, collected{Error: c.message(fmt.Sprintf("go test could not run packages without tests: %s\n%s", s.how(exit), c.lastWords()))})
 	}
 	return list, o, nil
-}
-
-// GoTests lists what `go test` runs of some files in a directory, in its order: tests, then fuzz tests with their seeds, then
-// examples with an output.
-func GoTests(dir string, names []string) ([]string, error) {
-	all, _, err := readGoTests(dir, names)
-	return all, err
-}
-
-// readGoTests is GoTests, and says which of them seem to leave state behind.
-func readGoTests(dir string, names []string) (all []string, state *goState, err error) {
-	var fuzz, examples []string
-	state = &goState{leaving: map[string]bool{}, declared: map[string]bool{}, uses: map[string]goUse{}}
-	files, shared := token.NewFileSet(), false
-	for _, name := range names {
-		at := filepath.Join(dir, name)
-		if info, err := os.Stat(at); err != nil || !info.Mode().IsRegular() {
-			return nil, nil, errors.Join(err, fmt.Errorf("%s is no file", name))
-		}
-		source, err := os.ReadFile(at)
-		if err != nil {
-			return nil, nil, err
-		}
-		f, err := parser.ParseFile(files, at, source, parser.ParseComments|parser.SkipObjectResolution)
-		if err != nil {
-			return nil, nil, err
-		}
-		shared = shared || sharesFiles(source)
-		state.file(f, source)
-		for _, d := range f.Decls {
-			fn, ok := d.(*ast.FuncDecl)
-			switch {
-			case !ok || fn.Recv != nil:
-				state.declare(d)
-			case goNamed(fn.Name.Name, "Test") && !takesMain(fn):
-				state.test(fn, files.File(f.Pos()), source)
-			case goNamed(fn.Name.Name, "Fuzz"):
-				fuzz = append(fuzz, fn.Name.Name)
-			case !goNamed(fn.Name.Name, "Benchmark"):
-				state.uses[fn.Name.Name] = useOf(fn, files.File(f.Pos()), source)
-			}
-		}
-		shown := doc.Examples(f)
-		slices.SortFunc(shown, func(a, b *doc.Example) int { return a.Order - b.Order })
-		for _, e := range shown {
-			if e.Output != "" || e.EmptyOutput {
-				examples = append(examples, "Example"+e.Name)
-			}
-		}
-	}
-	for _, name := range state.tests {
-		state.leaving[name] = state.leaving[name] || shared
-	}
-	return slices.Concat(state.tests, fuzz, examples), state, nil
-}
-
-// spaceless is a character as the names of subtests have it.
-func spaceless(r rune) rune {
-	if unicode.IsSpace(r) {
-		return '_'
-	}
-	return r
-}
-
-// goNamed reports whether a function has the name of a test: what follows the prefix does not begin with a small letter.
-func goNamed(name, prefix string) bool {
-	rest, ok := strings.CutPrefix(name, prefix)
-	first, _ := utf8.DecodeRuneInString(rest)
-	return ok && (rest == "" || !unicode.IsLower(first))
-}
-
-// takesMain reports whether a function is what runs the tests, and no test: func TestMain(m *testing.M).
-func takesMain(fn *ast.FuncDecl) bool {
-	return fn.Name.Name == "TestMain" && len(fn.Type.Params.List) == 1 && isTestingM(fn.Type.Params.List[0].Type)
-}
-
-// isTestingM reports whether a type is *testing.M, however that package is imported.
-func isTestingM(t ast.Expr) bool {
-	of, ok := t.(*ast.StarExpr)
-	if !ok {
-		return false
-	}
-	switch of := of.X.(type) {
-	case *ast.SelectorExpr:
-		return of.Sel.Name == "M"
-	case *ast.Ident:
-		return of.Name == "M"
-	}
-	return false
 }

@@ -3,7 +3,6 @@ package suite
 import (
 	"bytes"
 	"go/ast"
-	"go/parser"
 	"go/token"
 	"maps"
 	"os"
@@ -136,7 +135,7 @@ func runsAgain(dir string) (again, main bool) {
 		if !bytes.Contains(text, []byte("func TestMain(")) && !bytes.Contains(text, []byte("*testing.M")) {
 			continue
 		}
-		f, err := parser.ParseFile(token.NewFileSet(), file, text, parser.SkipObjectResolution)
+		f, err := parseGo(token.NewFileSet(), file, text)
 		if err != nil {
 			continue
 		}
