@@ -102,8 +102,8 @@ func (g imports) importers(of []string) (near []string) {
 }
 
 var (
-	importLine = regexp.MustCompile(`(?m)^[ \t]*import[ \t]+([^\n#;]+)`)
-	fromLine   = regexp.MustCompile(`(?m)^[ \t]*from[ \t]+(\.*)([\w.]*)[ \t]+import[ \t]+(\([^)]*\)|[^\n#;]+)`)
+	importLine = regexp.MustCompile(`(?m)^[ \t]*(?:lazy[ \t]+)?import[ \t]+([^\n#;]+)`)
+	fromLine   = regexp.MustCompile(`(?m)^[ \t]*(?:lazy[ \t]+)?from[ \t]+(\.*)([\w.]*)[ \t]+import[ \t]+(\([^)]*\)|[^\n#;]+)`)
 	importWord = regexp.MustCompile(`[\w.]+(?:\s+as\s+\w+)?`)
 )
 

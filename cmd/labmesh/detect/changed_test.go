@@ -24,12 +24,14 @@ func TestWhatAChangeConcerns(t *testing.T) {
 		{suiterun.Pytest, map[string]string{
 			"src/shop/__init__.py": "", "src/shop/cart.py": "from . import price\nfrom .price import (\n    net,\n    gross,  # with tax\n)\n", "src/shop/price.py": "import os, json as j\n", "src/other.py": "",
 			"tests/conftest.py": "import other\n", "tests/test_cart.py": "def test_a():\n    from shop.cart import Cart\n", "tests/test_price.py": "import shop.price as p\nopen('prices.csv')\n", "tests/deep/test_none.py": "from shoppe import x\n",
+			"lazily/test_a.py": "lazy import late\n", "lazily/test_b.py": "lazy from late import x\n", "lazily/late.py": "",
 		}, map[string]string{
 			"src/shop/price.py":       "src/shop/price.py src/shop/cart.py tests/test_price.py tests/test_cart.py",
 			"src/shop/cart.py":        "src/shop/cart.py tests/test_cart.py",
 			"tests/test_cart.py":      "tests/test_cart.py",
 			"src/other.py":            "src/other.py tests/conftest.py tests/deep/test_none.py tests/test_cart.py tests/test_price.py",
 			"tests/data/prices.csv":   "tests/data/prices.csv tests/test_price.py",
+			"lazily/late.py":          "lazily/late.py lazily/test_a.py lazily/test_b.py",
 			"src/shop/gone.py":        "src/shop/gone.py",
 			"tests/deep/test_none.py": "tests/deep/test_none.py",
 		}},
