@@ -233,7 +233,6 @@ func TestGoFindsEachChunkAtTheSamePlace(t *testing.T) {
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"testing"
 )
