@@ -20,7 +20,7 @@ var (
 	goEnds   = regexp.MustCompile(`\b(t|tb|tt|f|T\(\))\.(Error|Fatal|Skip)f?\(|\b(?i:assert|require|expect|check)`)
 	// goColour is what Go 1.27 leaves of a colour that a test has printed, and goReset of its end.
 	goColour = regexp.MustCompile(`\x1b?\[\d\d?(;\d+)*m`)
-	goReset  = regexp.MustCompile(`[^\x1b]\[0m($|[^s\]])`)
+	goReset  = regexp.MustCompile(`[^\x1b]\[(0|39)m($|[^s\]])`)
 )
 
 // goText is what a test has printed.

@@ -63,6 +63,7 @@ func TestANewerGoTellsTheReasonOfATest(t *testing.T) {
 		{[]goEvent{logs, fails, more, {Output: "    a_test.go:3: later\n", OutputType: "error"}, more}, "a_test.go:2: differs: 1"},
 		{[]goEvent{{Output: "binary\n", OutputType: "error"}, more, fails, more}, "a_test.go:2: differs: 1"},
 		{[]goEvent{{Output: "[38;5;9mno database[0m\n"}}, "no database"},
+		{[]goEvent{{Output: "\t[90ma_test.go:10: [39m1 != 2\n"}}, "a_test.go:10: 1 != 2"},
 		{[]goEvent{{Output: "rate(x[5m]) took [0ms 1ms]\n"}}, "rate(x[5m]) took [0ms 1ms]"},
 	} {
 		var printed goText
