@@ -96,3 +96,18 @@ func TestThePathOfASuiteHasNoWordsOfItsTasks(t *testing.T) {
 		t.Errorf("%v\n%s", err, out)
 	}
 }
+
+// TestASnapshotThatStaysOnTheWorkerIsNamed with a flag that brings it. Once it is here, nothing is said.
+func TestASnapshotThatStaysOnTheWorkerIsNamed(t *testing.T) {
+	t.Parallel()
+	n, dir := start(t, lab.Config{Nodes: 1}).Nodes[0], t.TempDir()
+	const check = `mkdir -p __snapshots__; echo 1 >__snapshots__/a.snap; echo '<testsuite><testcase name="a"/></testsuite>' >"$1"`
+	must.Do(t, os.WriteFile(filepath.Join(dir, "check.sh"), []byte(check), 0o600))
+	for i, flags := range [][]string{nil, {"--artifact", "**/__snapshots__/**"}, nil} {
+		cmd := n.Command(within(t, 2*time.Minute), append([]string{"test", "--bundle", ".", "--command", "sh {file} {junit}", "check.sh"}, flags...)...)
+		cmd.Dir = dir
+		if out, err := cmd.CombinedOutput(); err != nil || strings.Contains(string(out), "__snapshots__/a.snap, which stay on the workers: --artifact '**/__snapshots__/**'") != (i == 0) {
+			t.Errorf("run %d: %v\n%s", i+1, err, out)
+		}
+	}
+}

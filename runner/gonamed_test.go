@@ -134,3 +134,30 @@ func TestParallelTestsStayTogetherForTheRaceDetector(t *testing.T) {
 		}
 	}
 }
+
+func TestAChunkNamesASnapshotThatItsTestsWrote(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	tree := map[string]string{
+		"go.mod": "module m\n", "a/__snapshots__/a.snap": "old", "a/reads": "printf old >a/__snapshots__/a.snap", "a/writes": "echo new >a/__snapshots__/b.snap",
+		"a/a_test.go": `package a
+import ("os"; "testing")
+func TestReads(*testing.T) { os.ReadFile("__snapshots__/a.snap") }
+func TestWrites(*testing.T) { os.WriteFile("__snapshots__/b.snap", []byte("new"), 0o600) }`,
+	}
+	command := []string{"sh", "-c", `. "./$0"; echo '<testsuite><testcase name="a"/></testsuite>' >"$1"`, "{file}", "{junit}"}
+	for _, c := range []struct {
+		conf suite.Config
+		want bool
+	}{
+		{suite.Config{Framework: suite.Go, Cases: ids("./a::TestReads")}, false},
+		{suite.Config{Framework: suite.Go, Cases: ids("./a::TestWrites")}, true},
+		{suite.Config{Framework: suite.Command, Command: command, Files: ids("a/reads")}, false},
+		{suite.Config{Framework: suite.Command, Command: command, Files: ids("a/writes")}, true},
+	} {
+		got := runChunk(t, tree, c.conf)
+		if result := string(got.outcome.Result); got.result.Passed != 1 || strings.Contains(result, `"snapshot":`) != c.want || strings.Contains(result, `"a/__snapshots__/b.snap"`) != c.want {
+			t.Errorf("%s%s: %s", c.conf.Cases, c.conf.Files, result)
+		}
+	}
+}

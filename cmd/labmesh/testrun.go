@@ -148,6 +148,7 @@ func (r *testRun) conclude(ctx context.Context, rep *suiterun.Report, err error)
 		}
 		noteStrangers(a, r.listed, rep, p)
 		noteUnrun(a, &p, rep)
+		r.noteSnapshot(ctx, rep)
 		if a.json { // else it is said below each failure
 			f.ship.noteMissing(a, failureTexts(rep)...)
 		}

@@ -53,22 +53,37 @@ func (f *shownFlag) add(verdicts ...labmesh.TestVerdict) {
 	}
 }
 
-// suiteWarnings are the warnings of all chunks, each once.
-func suiteWarnings(ctx context.Context, c *client.Client, ran []suiterun.Ran) (list []string, err error) {
+// chunkNotes is what the result of a chunk has for people.
+type chunkNotes struct {
+	Warnings []string `json:"warnings"`
+	Snapshot string   `json:"snapshot"` // one that its tests wrote
+}
+
+// notesOf asks for the notes of chunks.
+func notesOf(ctx context.Context, c *client.Client, ran []suiterun.Ran) ([]chunkNotes, error) {
 	ids := make([]labmesh.TaskID, len(ran))
 	for i, r := range ran {
 		ids[i] = r.Task
 	}
 	tasks, err := fetchAll(ctx, c, ids)
 	if err != nil {
+		return nil, err
+	}
+	notes := make([]chunkNotes, len(tasks))
+	for i, t := range tasks {
+		_ = json.Unmarshal(t.Result, &notes[i]) // one that did not come to its end has none
+	}
+	return notes, nil
+}
+
+// suiteWarnings are the warnings of all chunks, each once.
+func suiteWarnings(ctx context.Context, c *client.Client, ran []suiterun.Ran) (list []string, err error) {
+	notes, err := notesOf(ctx, c, ran)
+	if err != nil {
 		return nil, fmt.Errorf("ask for the warnings: %w", err)
 	}
-	for _, t := range tasks {
-		var result struct {
-			Warnings []string `json:"warnings"`
-		}
-		_ = json.Unmarshal(t.Result, &result) // one that did not come to its end has none
-		for _, w := range result.Warnings {
+	for _, n := range notes {
+		for _, w := range n.Warnings {
 			if !slices.Contains(list, w) {
 				list = append(list, w)
 			}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"path"
 	"path/filepath"
 	"regexp"
@@ -35,6 +36,18 @@ func (r *testRun) noteRewritten() {
 	})
 	if at >= 0 && len(r.f.artifacts) == 0 {
 		r.a.note("labmesh: files that %s changes stay on the workers: --artifact PATTERN brings them back", printable(words[at]))
+	}
+}
+
+// noteSnapshot says that tests have written a snapshot: they have compared nothing, and will not until it is here.
+func (r *testRun) noteSnapshot(ctx context.Context, rep *suiterun.Report) {
+	if len(r.f.artifacts) > 0 || rep.Interrupted || rep.Framework != suiterun.Go && rep.Framework != suiterun.Command {
+		return
+	}
+	notes, _ := notesOf(ctx, r.c, rep.Ran) // the verdicts do not depend on them
+	if at := slices.IndexFunc(notes, func(n chunkNotes) bool { return n.Snapshot != "" }); at >= 0 {
+		pattern := "**/" + pack.Literal(path.Base(path.Dir(notes[at].Snapshot))) + "/**"
+		r.a.note("labmesh: tests have written snapshots such as %s, which stay on the workers: --artifact %s brings them back", printable(notes[at].Snapshot), printable(shellWord(pattern)))
 	}
 }
 

@@ -84,7 +84,10 @@ func runChunk(ctx context.Context, m Machine, a worker.Attempt, conf Config) (la
 	case Go:
 		return newGoChunk(c).run(ctx)
 	case Command:
-		return c.command(ctx)
+		note := watchSnapshots(a.Work(), dirsOf(c.conf.Files))
+		o, err := c.command(ctx)
+		note(&o)
+		return o, err
 	}
 	return newPyChunk(c).run(ctx)
 }

@@ -40,7 +40,7 @@ func newGoChunk(c *chunk) *goChunk {
 	return &goChunk{chunk: c, flags: splitArgs(c.conf.Args), log: goLog{out: c.a.Output, skip: c.a.Output.Size(output.Stdout)}, alone: map[string]bool{}, sources: goSources{}}
 }
 
-func (c *goChunk) run(ctx context.Context) (_ labmesh.Outcome, err error) {
+func (c *goChunk) run(ctx context.Context) (o labmesh.Outcome, err error) {
 	leave := c.takePlace()
 	defer func() {
 		if !errors.Is(err, process.ErrDetached) {
@@ -57,6 +57,7 @@ func (c *goChunk) run(ctx context.Context) (_ labmesh.Outcome, err error) {
 	if c.conf.Collect {
 		return c.collectGo(ctx)
 	}
+	defer watchSnapshots(c.place, packagesOf(c.conf.Cases))(&o)
 	c.conf.FailFast = c.conf.FailFast || c.flags.on("failfast")
 	var left []string
 	for n := 0; ; n++ {
