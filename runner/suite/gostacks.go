@@ -20,7 +20,7 @@ const (
 var errQuit = process.InterruptError{Why: errKilled, Signal: syscall.SIGQUIT, Within: 2 * time.Second}
 
 var (
-	goroutineLine = regexp.MustCompile(`^(goroutine \d+ )(?:gp=.*? )?(\[.*\]:)\n`)
+	goroutineLine = regexp.MustCompile(`^(goroutine \d+ )(?:gp=.*? )?(\[.*[\]}]:)\n`) // labels come last from Go 1.27 on
 	// goFrame is a function and its place, without arguments and addresses.
 	goFrame = regexp.MustCompile(`(?m)^(\S.*?)(?:\([^()\n]*\)| in goroutine \d+)?\n\t(.+:\d+)`)
 	goOwn   = regexp.MustCompile(`^(created by )?(runtime\.|internal/|testing\.|main\.main$)`)

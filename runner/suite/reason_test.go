@@ -119,3 +119,13 @@ func TestAMessageThatIsCutKeepsItsReason(t *testing.T) {
 		t.Errorf("what was left out before is not counted: %s", got)
 	}
 }
+
+func TestTheStackOfAGoroutineWithLabelsIsShown(t *testing.T) {
+	t.Parallel()
+	const head = "goroutine 7 [sleep] {job: load}:\n"
+	h := goHang{test: "TestA"}
+	h.add("SIGQUIT: quit\n\n" + strings.Replace(head, "[", "gp=0x1 m=nil [", 1) + "m.TestA(0x1)\n\t/m/a_test.go:4 +0xf\ntesting.tRunner(0x1)\n\t/go/src/testing/testing.go:9 +0xf\n")
+	if got := h.stacks(); got != head+"m.TestA\n\t/m/a_test.go:4" {
+		t.Errorf("%q", got)
+	}
+}
