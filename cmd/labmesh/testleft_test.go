@@ -39,6 +39,7 @@ func TestWhatTestsWouldMissIsNamedBeforeTheyRun(t *testing.T) {
 		{"p/__init__.py", "os.getenv('BACKEND'), os.getenv('EDITOR')", "x", "", "--env BACKEND"},
 		{"test_a.py", "def flag(name): return os.getenv(name)\nflag('RUN_SLOW')", "x", "", "--env RUN_SLOW"},
 		{"test_a.py", "", ".coveragerc", ".coveragerc", "--include .coveragerc"},
+		{"test_a.py", "", ".coveragerc.toml", ".coveragerc.toml", "--include .coveragerc.toml"},
 		{"a.go", "", "go.work", "go.work", "--include go.work"},
 		{"a.go", "", "../go.work", "", "go.work is above"},
 		{"a.go", "", "vendor/modules.txt", "vendor/", "--include vendor/"},

@@ -28,7 +28,7 @@ func (p LeftOut) reads(name string) bool {
 	case p.Framework == suiterun.Go:
 		return !goSkips.MatchString(dir) && (base == "go.work" || base == "go.mod" || base == "go.sum" || base == "vendor" && has("vendor/modules.txt") ||
 			goSource.MatchString(base) && has(base) && (path.Ext(base) == ".go" || hasGo(filepath.Join(p.Root, dir))))
-	case base == ".coveragerc":
+	case slices.Contains(coverageConfigs, base):
 		return p.Framework == suiterun.Pytest
 	case p.Framework == suiterun.Pytest && slices.ContainsFunc(pytestConfigs, func(c pytestConfig) bool { return c.name == base && holds(filepath.Join(p.Root, name), c.sign) }):
 		return slices.ContainsFunc(p.Paths, func(asked string) bool { return strings.HasPrefix(asked+"/", dir) })

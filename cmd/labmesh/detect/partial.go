@@ -21,7 +21,7 @@ func (p *Suite) only(targets []target) (ship []string) {
 			ship = append(ship, rel)
 		}
 	}
-	around := []string{"__init__.py", ".coveragerc"}
+	around := append([]string{"__init__.py"}, coverageConfigs...)
 	for _, config := range pytestConfigs {
 		around = append(around, config.name)
 	}

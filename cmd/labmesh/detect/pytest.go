@@ -118,3 +118,6 @@ func (p *Suite) FromRoot(word string) string {
 	}
 	return filepath.ToSlash(rel)
 }
+
+// coverageConfigs are the files that only coverage.py reads.
+var coverageConfigs = []string{".coveragerc", ".coveragerc.toml"}
