@@ -61,10 +61,11 @@ func withOneStack(text, test string, v labmesh.TestVerdict) string {
 	}
 	function := test[strings.LastIndexByte(test, ':')+1:]
 	stacks := strings.Split(text[first[0]+1:], "\n\n")
+	hangs := v == labmesh.TestTimeout || strings.Contains(text[:first[0]], "all goroutines are asleep")
 	own := slices.IndexFunc(stacks, func(stack string) bool {
-		return strings.HasPrefix(stack, "Current thread") || v == labmesh.TestTimeout && strings.Contains(stack, function)
+		return strings.HasPrefix(stack, "Current thread") || hangs && strings.Contains(stack, function)
 	})
-	if spec := slices.IndexFunc(stacks, ginkgoSpec.MatchString); spec >= 0 && v == labmesh.TestTimeout {
+	if spec := slices.IndexFunc(stacks, ginkgoSpec.MatchString); spec >= 0 && hangs {
 		own = spec
 	}
 	lines := strings.Split(stacks[max(own, 0)], "\n")
