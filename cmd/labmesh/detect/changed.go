@@ -8,7 +8,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -101,12 +100,6 @@ func (g imports) importers(of []string) (near []string) {
 	return near
 }
 
-var (
-	importLine = regexp.MustCompile(`(?m)^[ \t]*(?:lazy[ \t]+)?import[ \t]+([^\n#;]+)`)
-	fromLine   = regexp.MustCompile(`(?m)^[ \t]*(?:lazy[ \t]+)?from[ \t]+(\.*)([\w.]*)[ \t]+import[ \t]+(\([^)]*\)|[^\n#;]+)`)
-	importWord = regexp.MustCompile(`[\w.]+(?:\s+as\s+\w+)?`)
-)
-
 // pythonImports reads what the Python files of a project import of one another. A test uses each conftest.py above it, and a program the changed
 // files that it names.
 func (p *Suite) pythonImports(files, changed []string) imports {
@@ -135,29 +128,11 @@ func (p *Suite) pythonImports(files, changed []string) imports {
 	}
 	for _, file := range python {
 		text := head(filepath.Join(p.Root, filepath.FromSlash(file)))
-		use := func(module string) {
+		for _, module := range importsOf(path.Dir(file), text) {
 			for at := module; at != ""; at = at[:max(strings.LastIndexByte(at, '.'), 0)] { // what is around is imported too
 				if of := modules[at]; of != "" {
 					g.add(file, of)
 				}
-			}
-		}
-		for _, m := range importLine.FindAllSubmatch(text, -1) {
-			for _, word := range importWord.FindAll(m[1], -1) {
-				use(string(bytes.Fields(word)[0]))
-			}
-		}
-		for _, m := range fromLine.FindAllSubmatch(text, -1) {
-			from := string(m[2])
-			if dots := len(m[1]); dots > 0 {
-				at := path.Dir(file)
-				for range dots - 1 {
-					at = path.Dir(at)
-				}
-				from = strings.Trim(strings.ReplaceAll(at, "/", ".")+"."+from, ".")
-			}
-			for _, word := range importWord.FindAll(m[3], -1) {
-				use(from + "." + string(bytes.Fields(word)[0]))
 			}
 		}
 		for dir := path.Dir(file); path.Base(file) != "conftest.py"; dir = path.Dir(dir) {

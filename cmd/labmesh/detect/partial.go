@@ -47,6 +47,7 @@ func (p *Suite) only(targets []target) (ship []string) {
 
 // projectAround lists what of the root makes up a project of Python of which only some paths are sent: its modules, its packages and
 // the directories that hold more of them, or the tests. Without these a worker would test the version that it has installed.
+// Where nothing says that the root is a project, only what the tests import counts.
 func (p *Suite) projectAround() (names []string) {
 	if p.Framework != suiterun.Pytest && p.Framework != suiterun.Unittest {
 		return nil
@@ -62,7 +63,7 @@ func (p *Suite) projectAround() (names []string) {
 		}
 	}
 	if len(parts) == 0 {
-		return names
+		return append(names, p.importedAround()...)
 	}
 	entries, _ := os.ReadDir(p.Root) // who packs it says why not
 	for _, e := range entries {

@@ -210,6 +210,31 @@ func TestOutsideGitAProjectHasItsSourcesSent(t *testing.T) {
 	}
 }
 
+// TestOutsideAProjectWhatTestsImportIsSent, and nothing else: the directory may be somebody's home.
+func TestOutsideAProjectWhatTestsImportIsSent(t *testing.T) {
+	for _, c := range []struct{ test, imports, want string }{
+		{"test_a.py", "import os, calc as c", "calc.py units.py"},
+		{"test_a.py", "from shop.cart import Cart", "shop units.py"},
+		{"test_a.py", "from src import tool", "src"},
+		{"test_a.py", "from data import big", ""},
+		{"test_a.py", "from . import units", "units.py"},
+		{"test_a.py", "import ..units, .", ""},
+		{"tests/test_a.py", "import json", ""},
+		{"tests/test_a.py", "import helpers", "tests units.py"},
+		{"tests/test_a.py", "from .helpers import x", "tests units.py"},
+		{"shop/tests/test_a.py", "from ..cart import Cart", "shop units.py"},
+		{"work/one/test_a.py", "import beside\nfrom . import beside", ""},
+	} {
+		t.Chdir(tree(t, map[string]string{
+			c.test: c.imports + "\ndef test_a(): pass\n", "calc.py": "import units", "units.py": "", "private.py": "", "data/big": "", "src/tool.py": "",
+			"shop/__init__.py": "", "shop/cart.py": "def f():\n    from units import kg", "tests/helpers.py": "import units", "work/one/beside.py": "",
+		}))
+		if got := strings.Join(must.Get(Find(Ask{Words: []string{c.test}}))(t).Beside, " "); got != c.want {
+			t.Errorf("%s in %s: %q, want %q", c.imports, c.test, got, c.want)
+		}
+	}
+}
+
 // TestOutsideGitWhatStaysHereIsNamed: a suite that makes a test of each file passes without them.
 func TestOutsideGitWhatStaysHereIsNamed(t *testing.T) {
 	t.Chdir(tree(t, map[string]string{"tests/test_a.py": pytestFile, "tests/data/a": "", "examples/b": "", ".hidden": "", "__pycache__/c": ""}))
