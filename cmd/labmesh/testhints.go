@@ -40,7 +40,8 @@ type hinter struct {
 	stays func(variable string) bool // see [testRun]
 	has   equipment
 
-	brings bool // --artifact was given
+	brings bool     // --artifact was given
+	sent   []string // where not all of the root was
 }
 
 func newHinter(s *shipping, stays func(string) bool) *hinter {
@@ -141,6 +142,8 @@ func (h *hinter) module(message string) []string {
 		case dir == "" || present(h.ship.root, filepath.Join(dir, m[1], strings.ReplaceAll(m[2], ".", "/"))) == "":
 		case within(dir, h.ship.leftOut):
 			return []string{m[1] + " is in " + printable(dir) + ": " + h.ship.bring(dir)}
+		case len(h.sent) > 0 && !within(dir, h.sent):
+			return []string{m[1] + " is in " + printable(dir) + ", which was not sent: --bundle ."}
 		default:
 			return []string{m[1] + " is in " + printable(dir) + ", where Python did not look there: --env PYTHONPATH=" + printable(shellWord(dir))}
 		}

@@ -1,6 +1,13 @@
 package main
 
-import "testing"
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/labmesh/labmesh/internal/must"
+)
 
 func TestWhatTestsMayShareIsNamed(t *testing.T) {
 	t.Parallel()
@@ -14,6 +21,19 @@ func TestWhatTestsMayShareIsNamed(t *testing.T) {
 	} {
 		if got := contested(reason, reason); got != want {
 			t.Errorf("%s: %q, want %q", reason, got, want)
+		}
+	}
+}
+
+func TestAModuleThatWasNotSentIsNotToBeLookedFor(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	must.Do(t, os.Mkdir(filepath.Join(root, "lib"), 0o700))
+	must.Do(t, os.WriteFile(filepath.Join(root, "lib", "calc.py"), nil, 0o600))
+	for sent, want := range map[string]string{"": "--env PYTHONPATH=lib", "tests lib": "--env PYTHONPATH=lib", "tests": "--bundle ."} {
+		h := hinter{ship: &shipping{root: root}, sent: strings.Fields(sent)}
+		if got := h.module("No module named 'calc'"); len(got) != 1 || !strings.HasSuffix(got[0], want) {
+			t.Errorf("%q was sent: %q", sent, got)
 		}
 	}
 }

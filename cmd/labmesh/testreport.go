@@ -35,7 +35,7 @@ func (r *testRun) report(rep *suiterun.Report, ok bool, files []brought, covered
 	}
 	page := page{a: a, rep: rep, width: columns(a.out), hints: newHinter(&f.ship, r.stays)}
 	page.hints.has, page.hints.brings = r.here, len(f.artifacts) > 0
-	page.hints.has.there = rep.Had
+	page.hints.has.there, page.hints.sent = rep.Had, p.Sent()
 	bad := suite.Faults(rep.Results, (*suite.Result).Bad)
 	broken := suite.Uncollected(rep.Errors)
 	page.details(bad)

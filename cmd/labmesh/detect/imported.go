@@ -18,6 +18,7 @@ var (
 	importLine = regexp.MustCompile(`(?m)^[ \t]*(?:lazy[ \t]+)?import[ \t]+([^\n#;]+)`)
 	fromLine   = regexp.MustCompile(`(?m)^[ \t]*(?:lazy[ \t]+)?from[ \t]+(\.*)([\w.]*)[ \t]+import[ \t]+(\([^)]*\)|[^\n#;]+)`)
 	importWord = regexp.MustCompile(`[\w.]+(?:\s+as\s+\w+)?`)
+	quotedDir  = regexp.MustCompile(`["'](?:/?\.\.?/)*(\w[\w-]*)/?["']`)
 )
 
 // importsOf are the modules that the text of a Python file may import, by their whole names. A relative one counts from dir.
@@ -43,63 +44,78 @@ func importsOf(dir string, text []byte) (modules []string) {
 	return modules
 }
 
-// soughtBy are the modules that a file imports, as [Suite.holderOf] takes them.
-func (p *Suite) soughtBy(file string) (modules []string) {
-	dir := path.Dir(file)
-	top, _, deep := strings.Cut(dir, "/")
-	if deep && !isFile(filepath.Join(p.Root, top, "__init__.py")) {
-		dir = path.Base(dir) // its relative imports are no reason to send all of top, which may hold other projects
-	}
-	for _, module := range importsOf(dir, head(filepath.Join(p.Root, file))) {
-		if modules = append(modules, module); !deep && dir != "." { // as from tests/ its helpers.py
-			modules = append(modules, dir+"/"+module)
-		}
-	}
-	return modules
+// importWalk finds what of a root some Python files import, and what that imports in turn.
+type importWalk struct {
+	root  string
+	sent  []string        // the paths that go anyway, and then what was found
+	asked map[string]bool // modules
 }
 
-// importedAround lists what of the root the Python files that are sent import, and what that imports in turn.
-func (p *Suite) importedAround() (names []string) {
-	root, open, looked := os.DirFS(p.Root), slices.Clone(p.Ship), 0
-	asked := map[string]bool{}
-	take := func(file string) {
-		for _, module := range p.soughtBy(file) {
-			if asked[module] {
-				continue
-			}
-			asked[module] = true
-			if name := p.holderOf(module); name != "" && !slices.Contains(names, name) && !slices.Contains(p.Ship, name) {
-				names, open = append(names, name), append(open, name)
-			}
+// importedBy lists the entries of root that are needed by the Python files at and below some paths.
+func importedBy(root string, paths []string) []string {
+	w, looked := importWalk{root: root, sent: slices.Clone(paths), asked: map[string]bool{}}, 0
+	for _, dir := range filepath.SplitList(os.Getenv("PYTHONPATH")) {
+		if abs, err := filepath.Abs(dir); err == nil && filepath.Dir(abs) == root && abs != root {
+			w.addDir(filepath.Base(abs))
 		}
 	}
-	for ; len(open) > 0; open = open[1:] {
-		_ = fs.WalkDir(root, open[0], func(at string, d fs.DirEntry, err error) error { // what cannot be read imports nothing
+	for i := 0; i < len(w.sent); i++ {
+		_ = fs.WalkDir(os.DirFS(root), w.sent[i], func(at string, d fs.DirEntry, err error) error { // what cannot be read imports nothing
 			switch looked++; {
 			case looked > importersMax:
 				return fs.SkipAll
 			case err == nil && d.IsDir() && strings.HasPrefix(d.Name(), "."):
 				return fs.SkipDir
 			case path.Ext(at) == ".py":
-				take(at)
+				w.read(at)
 			}
 			return nil
 		})
 	}
-	slices.Sort(names)
-	return names
+	return slices.Sorted(slices.Values(w.sent[len(paths):]))
 }
 
-// holderOf is the entry of the root that is a module, or has it or one around it; "" where there is none. One that begins with a
-// directory and a slash is looked for in there.
-func (p *Suite) holderOf(module string) string {
-	dir, module := path.Split(module)
-	for at := strings.ReplaceAll(module, ".", "/"); at != "." && at != "/"; at = path.Dir(at) {
-		for _, file := range []string{dir + at + ".py", dir + at + "/__init__.py"} {
-			if top, _, _ := strings.Cut(file, "/"); isFile(filepath.Join(p.Root, file)) {
-				return top
+// read adds what a file imports, and the directories that it adds to sys.path.
+func (w *importWalk) read(file string) {
+	text, dir := head(filepath.Join(w.root, file)), path.Dir(file)
+	for line := range linesWith(text, "sys.path.") {
+		for _, m := range quotedDir.FindAllStringSubmatch(line, -1) {
+			w.addDir(m[1])
+		}
+	}
+	top, _, deep := strings.Cut(dir, "/")
+	if deep && !isFile(filepath.Join(w.root, top, "__init__.py")) {
+		dir = path.Base(dir) // its relative imports are no reason to send all of top, which may hold other projects
+	}
+	for _, module := range importsOf(dir, text) {
+		at := strings.ReplaceAll(module, ".", "/")
+		if w.addModule("", at); !deep && dir != "." {
+			w.addModule(dir+"/", at) // as from tests/ its helpers.py
+		}
+	}
+}
+
+// addModule adds the entry of the root that has a module, or one around it, by its path within a directory.
+func (w *importWalk) addModule(within, module string) {
+	for at := module; at != "." && !path.IsAbs(at) && !w.asked[within+at]; at = path.Dir(at) {
+		w.asked[within+at] = true
+		for _, file := range []string{within + at + ".py", within + at + "/__init__.py"} {
+			if top, _, _ := strings.Cut(file, "/"); isFile(filepath.Join(w.root, file)) {
+				w.add(top)
+				return
 			}
 		}
 	}
-	return ""
+}
+
+func (w *importWalk) addDir(name string) {
+	if isDir(filepath.Join(w.root, name)) {
+		w.add(name)
+	}
+}
+
+func (w *importWalk) add(name string) {
+	if !slices.Contains(w.sent, name) {
+		w.sent = append(w.sent, name)
+	}
 }

@@ -62,8 +62,11 @@ func (p *Suite) projectAround() (names []string) {
 			parts = append(append(parts, sources...), filepath.Join(p.Root, at))
 		}
 	}
-	if len(parts) == 0 {
-		return append(names, p.importedAround()...)
+	switch {
+	case len(p.Ship) == 0:
+		return names
+	case len(parts) == 0:
+		return append(names, importedBy(p.Root, p.Ship)...)
 	}
 	entries, _ := os.ReadDir(p.Root) // who packs it says why not
 	for _, e := range entries {

@@ -220,6 +220,8 @@ func TestOutsideAProjectWhatTestsImportIsSent(t *testing.T) {
 		{"test_a.py", "from . import units", "units.py"},
 		{"test_a.py", "import ..units, .", ""},
 		{"tests/test_a.py", "import json", ""},
+		{"tests/test_a.py", "sys.path.insert(0, join(HERE, '..', 'src'))\nopen('data')", "src"},
+		{"tests/test_a.py", "sys.path.append(\"../src/\"); sys.path.append('/data')", "src"},
 		{"tests/test_a.py", "import helpers", "tests units.py"},
 		{"tests/test_a.py", "from .helpers import x", "tests units.py"},
 		{"shop/tests/test_a.py", "from ..cart import Cart", "shop units.py"},
@@ -232,6 +234,10 @@ func TestOutsideAProjectWhatTestsImportIsSent(t *testing.T) {
 		if got := strings.Join(must.Get(Find(Ask{Words: []string{c.test}}))(t).Beside, " "); got != c.want {
 			t.Errorf("%s in %s: %q, want %q", c.imports, c.test, got, c.want)
 		}
+	}
+	t.Setenv("PYTHONPATH", ".:src:work/one:/")
+	if got := must.Get(Find(Ask{Words: []string{"work/one/test_a.py"}}))(t).Beside; !slices.Equal(got, []string{"src"}) {
+		t.Errorf("with PYTHONPATH: %q", got)
 	}
 }
 
