@@ -31,8 +31,8 @@ def note_threads() -> None:
 
 def leave(events: "Events", code: int, part: bool) -> None:
     """Ends with a code, after the suite or a part of it, and comes to the exit handlers also where a thread never ends."""
-    left = waited_for()
-    seconds = EARLY_MAX if part and left and all(t in early for t in left) else THREADS_MAX
+    left = waited_for() if part and early else []  # else threading is not asked: a test may have left a mock in it
+    seconds = EARLY_MAX if left and all(t in early for t in left) else THREADS_MAX
 
     def give_up(*_: object) -> None:
         text = "threads had not ended %d s after the last test: %s" % (seconds, ", ".join(t.name for t in waited_for()))
