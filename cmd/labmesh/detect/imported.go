@@ -18,6 +18,7 @@ var (
 	importLine = regexp.MustCompile(`(?m)^[ \t]*(?:lazy[ \t]+)?import[ \t]+([^\n#;]+)`)
 	fromLine   = regexp.MustCompile(`(?m)^[ \t]*(?:lazy[ \t]+)?from[ \t]+(\.*)([\w.]*)[ \t]+import[ \t]+(\([^)]*\)|[^\n#;]+)`)
 	importWord = regexp.MustCompile(`[\w.]+(?:\s+as\s+\w+)?`)
+	importCall = regexp.MustCompile(`\b(?:importorskip|import_module|__import__|patch)\(\s*["'](\w[\w.]*)["']`)
 	quotedDir  = regexp.MustCompile(`["'](?:/?\.\.?/)*(\w[\w-]*)/?["']`)
 )
 
@@ -26,6 +27,11 @@ func importsOf(dir string, text []byte) (modules []string) {
 	for _, m := range importLine.FindAllSubmatch(text, -1) {
 		for _, word := range importWord.FindAll(m[1], -1) {
 			modules = append(modules, string(bytes.Fields(word)[0]))
+		}
+	}
+	for line := range linesWith(text, "import", "patch(") {
+		for _, m := range importCall.FindAllStringSubmatch(line, -1) {
+			modules = append(modules, m[1])
 		}
 	}
 	for _, m := range fromLine.FindAllSubmatch(text, -1) {

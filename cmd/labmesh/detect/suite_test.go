@@ -216,6 +216,7 @@ func TestOutsideAProjectWhatTestsImportIsSent(t *testing.T) {
 		{"test_a.py", "import os, calc as c", "calc.py units.py"},
 		{"test_a.py", "from shop.cart import Cart", "shop units.py"},
 		{"test_a.py", "from src import tool", "src"},
+		{"test_a.py", "pytest.importorskip('units'); mock.patch(\"src.tool.run\")", "src units.py"},
 		{"test_a.py", "from data import big", ""},
 		{"test_a.py", "from . import units", "units.py"},
 		{"test_a.py", "import ..units, .", ""},
