@@ -210,6 +210,13 @@ func TestOutsideGitAProjectHasItsSourcesSent(t *testing.T) {
 	}
 }
 
+func TestADirectoryOfTemporaryFilesHidesNoModuleOfItsName(t *testing.T) {
+	t.Chdir(tree(t, map[string]string{"tests/test_a.py": pytestFile, "tests.test_a/temp": "", "tests/test_b.py": pytestFile, "tests.test_b/test_c.py": pytestFile}))
+	if got := must.Get(Find(Ask{Words: []string{"tests.test_a", "tests.test_b"}}))(t).Paths; !slices.Equal(got, []string{"tests/test_a.py", "tests.test_b"}) {
+		t.Errorf("%q", got)
+	}
+}
+
 // TestOutsideAProjectWhatTestsImportIsSent, and nothing else: the directory may be somebody's home.
 func TestOutsideAProjectWhatTestsImportIsSent(t *testing.T) {
 	for _, c := range []struct{ test, imports, want string }{

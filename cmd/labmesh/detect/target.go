@@ -27,7 +27,8 @@ func parseTargets(words []string, dotted bool) (targets []target, err error) {
 	})
 	for _, word := range words {
 		t, err := parseTarget(word, imports)
-		if err != nil && dotted {
+		leftOver := t.dir && strings.Contains(word, ".") && undotted(word) != word && !hasFiles(t.abs, ".py") // Twisted's tests make such directories
+		if dotted && (err != nil || leftOver) {
 			t, err = parseTarget(undotted(word), false)
 		}
 		if err != nil {
