@@ -1,13 +1,15 @@
 package runner_test
 
 import (
+	"go/version"
 	"os"
+	osexec "os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/must"
 	"github.com/labmesh/labmesh/runner/suite"
 )
 
@@ -278,19 +280,23 @@ func TestGoSuiteSaysWhatItCovers(t *testing.T) {
 		"a/a.go":      "package a\n\nfunc A(n int) int {\n\tif n > 1 {\n\t\treturn 1\n\t}\n\treturn 2\n}\n",
 		"a/a_test.go": "package a\n\nimport \"testing\"\n\nfunc Test1(t *testing.T) { A(1) }\nfunc Test2(t *testing.T) { A(2) }\n",
 	}
+	blocks := strings.NewReplacer()
+	if here := must.Get(osexec.Command("go", "env", "GOVERSION").Output())(t); version.Compare(strings.Fields(string(here))[0], "go1.27") >= 0 {
+		blocks = strings.NewReplacer("3.11,3.12", "3.11,3.11", "3.19,4.11", "4.2,4.11", "4.11,6.3", "5.3,6.1") // it leaves out braces
+	}
 	for name, c := range map[string]struct {
 		conf suite.Config
 		want string
 	}{
-		"packages without tests": {suite.Config{Collect: true, Args: []string{"-cover"}}, "mode: set\nexample.com/x/none/n.go:3 0 0\n"},
-		"one of two tests":       {suite.Config{Cases: []string{"./a::Test1"}, Args: []string{"-coverprofile", "c.out"}}, "mode: set\nexample.com/x/a/a.go:4 1 1\nexample.com/x/a/a.go:6 1 0\nexample.com/x/a/a.go:7 1 1\n"},
-		"a program for each":     {suite.Config{Cases: []string{"./a::Test1", "./a::Test2/x"}, Args: []string{"-covermode=count"}}, "mode: count\nexample.com/x/a/a.go:4 1 2\nexample.com/x/a/a.go:6 1 1\nexample.com/x/a/a.go:7 1 1\n"},
+		"packages without tests": {suite.Config{Collect: true, Args: []string{"-cover"}}, "mode: set\nexample.com/x/none/n.go:3.11,3.12 0 0\n"},
+		"one of two tests":       {suite.Config{Cases: []string{"./a::Test1"}, Args: []string{"-coverprofile", "c.out"}}, "mode: set\nexample.com/x/a/a.go:3.19,4.11 1 1\nexample.com/x/a/a.go:4.11,6.3 1 0\nexample.com/x/a/a.go:7.2,7.10 1 1\n"},
+		"a program for each":     {suite.Config{Cases: []string{"./a::Test1", "./a::Test2/x"}, Args: []string{"-covermode=count"}}, "mode: count\nexample.com/x/a/a.go:3.19,4.11 1 2\nexample.com/x/a/a.go:4.11,6.3 1 1\nexample.com/x/a/a.go:7.2,7.10 1 1\n"},
 		"nobody asked":           {suite.Config{Cases: []string{"./a::Test1"}}, ""},
 	} {
 		c.conf.Framework = suite.Go
 		got := b.run(t, b.attempt(t, tree, c.conf))
 		profile, _ := os.ReadFile(filepath.Join(got.a.Keep(), "cover.out"))
-		if regexp.MustCompile(`[\d.]+,(\d+)\.\d+`).ReplaceAllString(string(profile), "$1") != c.want { // a block by its last line: Go 1.27 leaves out its braces
+		if string(profile) != blocks.Replace(c.want) {
 			t.Errorf("%s: %s%s%+v", name, profile, got.verdicts(), got.outcome)
 		}
 		if _, err := os.Stat(filepath.Join(got.a.Work(), "c.out")); err == nil {
