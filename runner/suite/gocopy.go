@@ -17,7 +17,7 @@ type inSuite struct{ suite, dir string }
 
 // takePlace finds the copy in which Go is to work. A chunk with a package that has to be built again keeps its own to itself.
 func (c *goChunk) takePlace() (leave func()) {
-	suite, dirs := c.conf.Suite, packagesOf(c.conf.Cases)
+	suite, dirs := c.conf.Suite, files(c.conf.Cases)
 	if slices.ContainsFunc(dirs, func(dir string) bool { return c.m.Compiled().buildsAgain(inSuite{c.conf.Suite, dir}) }) {
 		suite = ""
 	}

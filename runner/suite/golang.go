@@ -57,7 +57,7 @@ func (c *goChunk) run(ctx context.Context) (o labmesh.Outcome, err error) {
 	if c.conf.Collect {
 		return c.collectGo(ctx)
 	}
-	defer watchSnapshots(c.place, packagesOf(c.conf.Cases))(&o)
+	defer watchSnapshots(c.place, files(c.conf.Cases))(&o)
 	c.conf.FailFast = c.conf.FailFast || c.flags.on("failfast")
 	var left []string
 	for n := 0; ; n++ {

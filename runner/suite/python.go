@@ -224,7 +224,7 @@ func (c *pyChunk) writePlan(n int, p plan) (plan, error) {
 	return p, os.Rename(at+".new", at)
 }
 
-// files lists the files of cases, each once, in order.
+// files lists the files of cases, or their Go packages, each once, in order.
 func files(cases []string) []string {
 	out := make([]string, 0, len(cases))
 	for _, id := range cases {

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path"
 	"slices"
-	"strings"
 
 	"github.com/labmesh/labmesh"
 )
@@ -54,15 +53,6 @@ func snapshotSizes(root string, dirs []string) map[string]int64 {
 		}
 	}
 	return sizes
-}
-
-// packagesOf are the directories of the cases of a Go suite.
-func packagesOf(cases []string) (dirs []string) {
-	for _, id := range cases {
-		dir, _, _ := strings.Cut(id, "::")
-		dirs = append(dirs, dir)
-	}
-	return unique(dirs)
 }
 
 // dirsOf are the directories that hold files.
