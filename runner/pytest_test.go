@@ -526,7 +526,7 @@ func TestASummaryMayMissTheTestsOfOtherInterpreters(t *testing.T) {
 	} {
 		conftest := "def pytest_terminal_summary(terminalreporter):\n    stats = terminalreporter.stats\n    " + c.summary + "\n"
 		got := runChunk(t, map[string]string{"conftest.py": conftest, "test_a.py": c.tests}, suite.Config{Framework: suite.Pytest, Paths: ids("."), Cases: ids("test_a.py::" + c.chosen)})
-		if excused := !strings.Contains(c.want, "pytest::"); got.verdicts() != c.want || excused != strings.Contains(string(got.outcome.Result), "a summary failed") {
+		if excused := !strings.Contains(c.want, "pytest::"); got.verdicts() != c.want || excused != strings.Contains(string(got.outcome.Result), "a summary failed") || excused != strings.Contains(string(got.outcome.Result), `"summary_error"`) {
 			t.Errorf("%s after %s:\n%s%s", c.summary, c.chosen, got.verdicts(), got.outcome.Result)
 		}
 	}

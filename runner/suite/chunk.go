@@ -64,10 +64,22 @@ type chunk struct {
 	halted     bool
 	released   map[string]bool // cases that were given back
 	absent     []string        // cases that no interpreter here knows by their names
-	warnings   []string        // each once
 	starts     starts          // of Go packages, or of files and classes
 	shared     float64         // seconds that fixtures of the session took in an interpreter
 	turn       *turn           // of the program at hand
+	remarks
+}
+
+// remarks are what the result of a chunk says besides verdicts.
+type remarks struct {
+	warnings     []string // each once
+	summaryError string   // it counts if no other chunk of the suite has a test that passed either
+}
+
+func (r *remarks) warn(text string) {
+	if text = clip(text, warningBytesMax); !slices.Contains(r.warnings, text) && len(r.warnings) < warningsMax {
+		r.warnings = append(r.warnings, text)
+	}
 }
 
 // Run runs a chunk. An error says why it could not be run at all.
@@ -213,6 +225,7 @@ type result struct {
 	Shared    float64   `json:"shared_seconds,omitempty"`
 	Absent    []string  `json:"absent,omitempty"` // of those that did not run: there are none of these names here
 	Warnings  []string  `json:"warnings,omitempty"`
+	Summary   string    `json:"summary_error,omitempty"`
 	NotRun    []string  `json:"not_run"`
 	More      int       `json:"not_run_more,omitempty"` // not run and not listed, for want of room
 }
@@ -230,7 +243,7 @@ const notRunBytesMax = labmesh.ResultBytesMax / 8
 func (c *chunk) outcome(ctx context.Context) labmesh.Outcome {
 	n := c.counts
 	r := result{Framework: c.conf.Framework, Passed: n[labmesh.TestPassed], Failed: n[labmesh.TestFailed], Errors: n[labmesh.TestError], Skipped: n[labmesh.TestSkipped],
-		XFailed: n[labmesh.TestXFailed], XPassed: n[labmesh.TestXPassed], Crashed: n[labmesh.TestCrashed], Timeouts: n[labmesh.TestTimeout], Released: len(c.released), Warnings: c.warnings, Starts: c.starts, Shared: c.shared, NotRun: []string{}}
+		XFailed: n[labmesh.TestXFailed], XPassed: n[labmesh.TestXPassed], Crashed: n[labmesh.TestCrashed], Timeouts: n[labmesh.TestTimeout], Released: len(c.released), Warnings: c.warnings, Summary: c.summaryError, Starts: c.starts, Shared: c.shared, NotRun: []string{}}
 	size := 0
 	for i, id := range slices.Concat(c.absent, c.open()) {
 		if size += len(id) + 4; size > notRunBytesMax {

@@ -57,6 +57,7 @@ const (
 	kindInterrupted = "interrupted" // a test ended the session
 	kindStopped     = "stopped"     // why the framework has stopped, in its words
 	kindWarning     = "warning"     // of the framework or the tests
+	kindSummary     = "summary"     // why one has failed after a part of the suite in which no test passed
 	kindTimeout     = "timeout"     // the supervisor's: the test is to be killed
 	kindTaken       = "taken"       // a port is in use, and not by this interpreter
 	kindNextPort    = "next port"   // and it has bound the one after
@@ -212,9 +213,10 @@ func (s *session) line(line []byte) {
 			s.say(e.ID, labmesh.TestTimeout, s.c.conf.CaseTimeout, fmt.Sprintf("it ran past its timeout of %g s\n%s", s.c.conf.CaseTimeout, s.where()))
 		}
 	case kindWarning:
-		if !slices.Contains(s.c.warnings, e.Text) && len(s.c.warnings) < warningsMax {
-			s.c.warnings = append(s.c.warnings, clip(e.Text, warningBytesMax))
-		}
+		s.c.warn(e.Text)
+	case kindSummary:
+		s.c.warn("a summary failed in an interpreter in which no test had passed: " + e.Text)
+		s.c.summaryError = clip(e.Text, warningBytesMax)
 	case kindInUse:
 		s.c.turn.suspect = true
 	case kindStopped:

@@ -165,9 +165,7 @@ func (c *chunk) portTaken() {
 	c.turn.mark(fmt.Append(nil, c.verdicts()))
 	const text = "a port was in use while several programs of the suite ran on this worker: they take turns, and this one runs again"
 	c.a.Output.Write(output.Stderr, []byte("\n[labmesh: "+text+"]\n"))
-	if !slices.Contains(c.warnings, text) {
-		c.warnings = append(c.warnings, text)
-	}
+	c.warn(text)
 }
 
 // clashed reports whether the program at hand is to run again. What it still says does not count.

@@ -105,6 +105,9 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 	}
 	err := r.all(ctx)
 	rep := r.report()
+	if err == nil && ctx.Err() == nil {
+		err = l.addSummaryError(rep)
+	}
 	r.others.noteErrors()
 	r.others.noteMissed(rep.Results)
 	r.others.noteLeft(rep.Results)

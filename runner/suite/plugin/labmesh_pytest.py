@@ -669,7 +669,7 @@ def main():
             if not plugin.status.misses_passes(e):
                 events.write("stopped", text=why)
                 raise
-            events.write("warning", text="a summary failed in an interpreter in which no test had passed: " + why)
+            events.write("summary", text=why)
             code = plugin.status.of_part
         failed_by, part = plugin.status.set_by, plugin.status.of_part is not None
         if code == NO_TESTS and not plan.get("collect") and plugin.order.over is None:
