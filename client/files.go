@@ -27,7 +27,7 @@ const (
 type BundleOptions struct {
 	// Paths are what is taken, relative to the directory: all of it when there are none.
 	Paths []string
-	// Beside are names in the directory itself that are taken with Paths, unless they are ignored.
+	// Beside are more paths, with slashes, that are taken with Paths, unless they are ignored.
 	Beside []string
 	// Built are patterns of files that a build has made, from the directory on. They are taken though git ignores
 	// them, but not from a directory that it ignores. A .labmeshignore has the word over them.

@@ -39,7 +39,7 @@ type Options struct {
 	// below them. Without any it is the whole directory. What is named here is
 	// taken also where it is ignored; what is below it is not.
 	Paths []string
-	// Beside are names in the directory itself that are taken with Paths, unless they are ignored.
+	// Beside are more paths, with slashes, that are taken with Paths, unless they are ignored.
 	Beside []string
 	// Built are patterns of files that a build has made, from the directory on. They are taken though git ignores
 	// them, but not from a directory that it ignores. A .labmeshignore has the word over them.

@@ -282,6 +282,15 @@ func TestWhatIsBesideThePathsGoesUnlessItIsIgnored(t *testing.T) {
 	if got := paths(t, &c, m); !slices.Equal(got, []string{"a.py", "made/e", "pkg/c", "pkg/tests/d"}) || !slices.Equal(left, []string{"big/", "local.py", "made/", "pkg/tests/d.o"}) {
 		t.Errorf("packed %q, left out %q", got, left)
 	}
+	for beside, want := range map[string]string{"pkg/tests/d pkg/tests/d.o big/b made/f": "other pkg/tests/d", "pkg/tests/d pkg": "other pkg/c pkg/tests/d", "pkg/none/x": "other"} {
+		m = dir(t, &c, root, pack.Options{Paths: []string{"other"}, Beside: strings.Fields(beside)})
+		if got := strings.Join(paths(t, &c, m), " "); got != want {
+			t.Errorf("beside %s: %q, want %q", beside, got, want)
+		}
+	}
+	if got := paths(t, &c, dir(t, &c, root, pack.Options{Paths: []string{"pkg"}, Beside: []string{"pkg/c"}})); !slices.Equal(got, []string{"pkg/c", "pkg/tests/d"}) {
+		t.Errorf("a path on the way to one beside it: %q", got)
+	}
 }
 
 func TestWhatIsNoTreeIsRefusedByName(t *testing.T) {

@@ -178,6 +178,8 @@ type walker struct {
 	ignore *ignore         // nil: nothing is
 	around *ignore         // of the tree that a further directory is put into, if any
 	done   map[string]bool // directories that were packed: paths may lie in one another
+
+	meant, ways map[string]bool // while only some paths are packed: these, and the directories that lead to them
 }
 
 func (t *trees) walker(ctx context.Context, dir, at string, opts Options) (*walker, error) {
@@ -219,12 +221,24 @@ func (w *walker) start(p string) error {
 	return w.add(name, info.Mode(), info, true)
 }
 
-// beside packs those entries of the directory itself that have one of these names and are not ignored.
+// beside packs those of some paths that are not ignored.
 func (w *walker) beside(names []string) error {
 	if len(names) == 0 {
 		return nil
 	}
-	return w.some(".", asGit, func(d fs.DirEntry) bool { return slices.Contains(names, d.Name()) })
+	w.meant, w.ways = map[string]bool{}, map[string]bool{}
+	defer func() { w.meant, w.ways = nil, nil }()
+	for _, name := range names {
+		for w.meant[name] = true; name != path.Dir(name); name = path.Dir(name) {
+			w.ways[path.Dir(name)] = true
+		}
+	}
+	maps.DeleteFunc(w.ways, func(dir string, _ bool) bool { // not those in a directory that is meant whole
+		for ; dir != path.Dir(dir) && !w.meant[dir]; dir = path.Dir(dir) {
+		}
+		return w.meant[dir]
+	})
+	return w.dir(".", asGit)
 }
 
 // dir packs what is in a directory.
@@ -232,12 +246,7 @@ func (w *walker) dir(name string, in fate) error {
 	if w.done[name] {
 		return nil
 	}
-	w.done[name] = in != passed
-	return w.some(name, in, func(fs.DirEntry) bool { return true })
-}
-
-// some packs what is in a directory and is meant.
-func (w *walker) some(name string, in fate, meant func(fs.DirEntry) bool) error {
+	w.done[name] = in != passed && !w.ways[name]
 	if err := w.ctx.Err(); err != nil {
 		return err
 	}
@@ -259,10 +268,11 @@ func (w *walker) some(name string, in fate, meant func(fs.DirEntry) bool) error 
 		}
 	}
 	for _, d := range list {
-		if !meant(d) {
+		at := path.Join(name, d.Name())
+		if w.ways[name] && !w.ways[at] && !w.meant[at] {
 			continue
 		}
-		if err := w.child(path.Join(name, d.Name()), d, in); err != nil {
+		if err := w.child(at, d, in); err != nil {
 			return err
 		}
 	}
