@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"fmt"
 	"path"
 	"path/filepath"
 	"slices"
@@ -40,6 +41,19 @@ func (r *testRun) noteDifferences(built []string, uses detect.Uses) {
 	if p.Framework == suiterun.Command {
 		r.noteCommand()
 	}
+}
+
+// noteNamed says what went along only because tests name it.
+func (r *testRun) noteNamed(named []detect.Use) {
+	named = slices.DeleteFunc(named, func(use detect.Use) bool { return within(use.Name, r.f.ship.leftOut) })
+	if len(named) == 0 {
+		return
+	}
+	more := ""
+	if len(named) > 1 {
+		more = fmt.Sprintf(", with %d more that tests name", len(named)-1)
+	}
+	r.a.note("labmesh: %s names %s, so that goes along%s; --exclude keeps files here", printable(named[0].File), printable(named[0].Name), more)
 }
 
 // noteLeftOut names files that stay here, and that the tests or their framework would read.

@@ -44,6 +44,7 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	asking.Go(func() { project = p.Project(ctx) }) // it starts an interpreter
 	asking.Go(func() { commit = withRepository(gitLabels(p.Root), p.Root) })
 	uses := p.Uses()
+	named := detect.TakeNamed(&p.Suite, uses.Paths)
 	var built []string
 	opts := client.BundleOptions{Paths: p.Ship, Beside: p.Beside, Rules: p.Asked, Built: p.Built}
 	plain := opts
@@ -67,6 +68,7 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	if uses.Visible {
 		setUnlessGiven(&cfg.Task, labmesh.VisibleVariable, "1")
 	}
+	r.noteNamed(named)
 	r.noteDifferences(built, uses)
 	cfg.Mesh, cfg.Task.Bundle, cfg.Task.Labels = c, id, withCommit(cfg.Task.Labels, commit)
 	if !f.collectOnly {

@@ -3,6 +3,7 @@ package detect
 // Outside git a directory may hold anything, so only a part of it goes to the workers.
 
 import (
+	"io/fs"
 	"maps"
 	"os"
 	"path"
@@ -79,6 +80,59 @@ func (p *Suite) projectAround() (names []string) {
 	return names
 }
 
+// What tests name goes along up to so many bytes and files in all: more may be a data set that workers have, or do without.
+const (
+	namedBytesMax = 32 << 20
+	namedFilesMax = 5000
+)
+
+// TakeNamed has paths that tests name go along where only a part of the root does, and returns those that would have stayed here.
+// Hidden ones do stay, such as a .env.
+func TakeNamed(p *Suite, named []Use) (taken []Use) {
+	left, sent := room{namedBytesMax, namedFilesMax}, p.Sent()
+	if sent == nil || p.Framework == suiterun.Go {
+		return nil
+	}
+	for _, use := range named {
+		switch name := use.Name; {
+		case !filepath.IsLocal(name), strings.Contains("/"+name, "/."):
+		case slices.ContainsFunc(sent, func(part string) bool { return lies(name, part) }):
+		case slices.ContainsFunc(p.Ship, func(part string) bool { return lies(part, name) }): // by chance a directory above the tests has that name
+		case !InEnvironment(p.Root, name) && left.take(filepath.Join(p.Root, name)):
+			p.Beside, sent, taken = append(p.Beside, name), append(sent, name), append(taken, use)
+		}
+	}
+	return taken
+}
+
+// lies reports whether a path is another, or below it.
+func lies(name, within string) bool { return name == within || strings.HasPrefix(name, within+"/") }
+
+// room is how much may still go along.
+type room struct{ bytes, files int64 }
+
+// take makes room for what is at and below a path, and reports whether there was enough.
+func (r *room) take(at string) bool {
+	left := *r
+	err := filepath.WalkDir(at, func(_ string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if info, err := d.Info(); err == nil {
+			left.bytes -= info.Size()
+		}
+		if left.files--; left.files < 0 || left.bytes < 0 {
+			return fs.SkipAll
+		}
+		return nil
+	})
+	if err != nil || left.files < 0 || left.bytes < 0 {
+		return false
+	}
+	*r = left
+	return true
+}
+
 // Sent lists what goes to the workers where not all of the root does.
 func (p *Suite) Sent() []string {
 	if len(p.Ship) == 0 {
@@ -102,7 +156,7 @@ func (p *Suite) Unsent() string {
 		entries, _ := os.ReadDir(filepath.Join(p.Root, dir)) // who packs it says why not
 		for _, e := range entries {
 			at := path.Join(dir, e.Name())
-			within := func(part string) bool { return strings.HasPrefix(at+"/", part+"/") }
+			within := func(part string) bool { return lies(at, part) }
 			if !ways[at] && !slices.ContainsFunc(sent, within) && !strings.HasPrefix(e.Name(), ".") && e.Name() != "__pycache__" {
 				return at
 			}

@@ -32,7 +32,7 @@ type Suite struct {
 	Guessed   bool     // the framework was, from the text of the files
 	Root      string   // absolute; what is in it goes to the workers
 	Ship      []string // what of it; all when there are none
-	Beside    []string // what goes along with Ship unless it is ignored, by its name in Root
+	Beside    []string // what goes along with Ship unless it is ignored, from Root
 	Asked     []string // rules that take along what the command line names, also where ignored
 	Built     []string // patterns of what an installation or a run has put among the sources, which goes along though git ignores it
 	Paths     []string // from the root, for the collection

@@ -442,3 +442,26 @@ func TestImportPathsNamePackages(t *testing.T) {
 		}
 	}
 }
+
+func TestOutsideGitWhatTestsNameIsSent(t *testing.T) {
+	for _, c := range []struct{ test, line, want string }{
+		{"test_a.py", "open('rows.csv')", "rows.csv"},
+		{"test_a.py", "subprocess.run(['sh', './run.sh'])", "run.sh"},
+		{"test_a.py", "glob('data/*.json')", "data/a.json data/b.json"},
+		{"test_a.py", "open('data/a.json'); listdir('data')", "data/a.json data"},
+		{"test_a.py", "open('.env'); open('../up'); listdir('env'); open('env/lib/b'); open('large/set'); listdir('large')", ""},
+		{"work/one/test_a.py", "Path(__file__).parent / 'mine.txt'", "work/one/mine.txt"},
+		{"work/one/test_a.py", "path.exists('work')", ""},
+	} {
+		root := tree(t, map[string]string{
+			"up": "", "p/" + c.test: c.line + "\ndef test_a(): pass\n", "p/rows.csv": "", "p/run.sh": "", "p/data/a.json": "", "p/data/b.json": "", "p/.env": "",
+			"p/env/pyvenv.cfg": "home = /usr", "p/env/lib/b": "", "p/large/set": "", "p/work/one/mine.txt": "", "p/work/other": "",
+		})
+		t.Chdir(filepath.Join(root, "p"))
+		must.Do(t, os.Truncate("large/set", namedBytesMax+1))
+		p := must.Get(Find(Ask{Words: []string{c.test}}))(t)
+		if taken := TakeNamed(&p, p.Uses().Paths); strings.Join(p.Beside, " ") != c.want || len(taken) != len(p.Beside) {
+			t.Errorf("%s in %s: %q and %q, want %q", c.line, c.test, p.Beside, taken, c.want)
+		}
+	}
+}
