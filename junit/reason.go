@@ -29,6 +29,7 @@ var (
 	boostSays  = regexp.MustCompile(`\A(?:ASSERTION FAILURE:\n- file *: (.+)\n- line *: (\d+)\n- message: |UNCAUGHT EXCEPTION:\n(?:.*\n)*?EXCEPTION STACK TRACE: -+\n)(.+)`)
 	miniSays   = regexp.MustCompile(`\AFailure:\n.* \[(\S+:\d+)\]:\n((?s).+)`)
 	tapSays    = regexp.MustCompile(`\A---\n((?: +\w+:.*\n(?: +.*\n)*?)+?) +(?:at:|stack:|\.\.\.)`)
+	inNotebook = regexp.MustCompile(`\n-{20,}\n(\w+) +Traceback \(most recent call last\)\n`)
 	traceback  = "Traceback (most recent call last):\n"
 	takenDown  = "\nin teardown: "
 )
@@ -56,7 +57,7 @@ func Reason(message string) string {
 	}
 	text = inPhase.ReplaceAllString(text, "$1\nE ")
 	text = goBuilds.ReplaceAllString(cutHere.ReplaceAllString(text, ""), "")
-	for _, read := range []func(string) string{ofPytest, ofGroup, ofTraceback, ofOthers, ofGo} {
+	for _, read := range []func(string) string{ofPytest, ofGroup, ofNotebook, ofTraceback, ofOthers, ofGo} {
 		if reason := read(text); reason != "" {
 			return reason
 		}
@@ -119,6 +120,19 @@ func ofGroup(text string) string {
 		}
 	}
 	return ""
+}
+
+// ofNotebook reads a traceback of IPython, which begins and ends with the name of the error.
+func ofNotebook(text string) string {
+	said := inNotebook.FindAllStringSubmatch("\n"+text, -1)
+	if said == nil {
+		return ""
+	}
+	name := said[len(said)-1][1]
+	if at := strings.LastIndex(text, "\n"+name+":"); at >= 0 {
+		return strings.TrimSuffix(firstLine(text[at:]), ":")
+	}
+	return name
 }
 
 // ofTraceback reads the last traceback. In a message that begins with one, that is the last to which this one led: others are of

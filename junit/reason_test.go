@@ -14,6 +14,8 @@ func TestTheReasonIsTheLineThatSaysWhatWasWrong(t *testing.T) {
 		"thread 'a' (7) panicked at src/lib.rs:2:18:\nno sum\n  left: 1":                                 "src/lib.rs:2:18: no sum",
 		"pytest could not collect: exit code 4\nERROR: usage: x\npytest.main(): error: no\n  rootdir: .": "no",
 
+		"f()\n" + strings.Repeat("-", 75) + "\nKeyError      Traceback (most recent call last)\nCell In[1], line 1\n----> 1 f()\n\nKeyError: 'a'\n": "KeyError: 'a'",
+
 		"E   AssertionError: \nE   Arrays are not equal\nE   more":                                                 "AssertionError: Arrays are not equal",
 		"# m/b\npackage m/b\n\timports m/c from b.go\n\timports m/b from c.go: import cycle not allowed\n":         "package m/b: import cycle not allowed",
 		"a.cc:3\nValue of: ok\n  Actual: false":                                                                    "a.cc:3: Value of: ok Actual: false",
