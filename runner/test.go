@@ -141,7 +141,7 @@ func (t *Test) choose(ctx context.Context, py *pythons, c labmesh.TestConfig, ro
 	case info.Mode()&0o111 != 0:
 		return how{runner: runnerProgram, program: worker.Program{Name: file, Args: c.TestArgs, Dir: dir}}, nil
 	}
-	return how{}, &problem{labmesh.CauseProgram, fmt.Sprintf("config: test_file: %s is no Go test, no Python file and not executable: say what runs it with --command (`labmesh test --help`)", file)}
+	return how{}, &problem{labmesh.CauseProgram, fmt.Sprintf("config: test_file: %s is no Go test, no Python file and not executable: say what runs it with --command (`labmesh test --help`), or --framework pytest for a plugin of that", file)}
 }
 
 func chooseDir(ctx context.Context, py *pythons, dir string, args []string) (how, error) {

@@ -7,6 +7,7 @@ import (
 	"iter"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -42,7 +43,7 @@ func detect(targets []target, args []string) (suiterun.Framework, error) {
 			case hasFiles(t.abs, ".go"), t.all && !setupOf(t.abs).found:
 				untestedGo = t.word
 				continue
-			case setupOf(t.abs).found, forPytest(args) && hasFiles(t.abs, ".py"):
+			case setupOf(t.abs).found, forPytest(args) && hasFiles(t.abs, append([]string{".py"}, documents...)...):
 				of = suiterun.Pytest // for doctests, or what its plugins collect
 			case hasFiles(t.abs, ".py"):
 				untestedPython = t.word
@@ -55,9 +56,11 @@ func detect(targets []target, args []string) (suiterun.Framework, error) {
 		case strings.HasSuffix(t.abs, ".py"):
 			of = detectPython(t)
 		case slices.Contains(documents, filepath.Ext(t.abs)):
-			if setupOf(t.abs).found {
+			if setupOf(t.abs).found || t.noProgram() && forPytest(args) {
 				of = suiterun.Pytest
 			}
+		case t.noProgram() && (forPytest(args) || setupOf(t.abs).found && collectsFiles(t.abs)):
+			of = suiterun.Pytest
 		}
 		if of == "" {
 			others = append(others, t)
@@ -81,6 +84,8 @@ func detect(targets []target, args []string) (suiterun.Framework, error) {
 		return "", noTests(untestedPython)
 	case len(names) == 0:
 		return "", nil
+	case len(others) > 0 && names[0] == suiterun.Pytest && others[0].noProgram():
+		return "", refuse("%s is run by pytest and %s is a program, unless a plugin collects it: then say --framework pytest, else run them one after the other", found[names[0]], others[0].word)
 	case len(others) > 0:
 		return "", refuse("%s is run by %s and %s is a program: run them one after the other", found[names[0]], names[0], others[0].word)
 	case len(names) > 1:
@@ -99,13 +104,25 @@ func (t target) helps(framework suiterun.Framework, all []target) bool {
 	return filepath.Ext(t.abs) == ".py" && !chunks.IsPythonProgram(head(t.abs))
 }
 
+// noProgram reports whether only a plugin of pytest could run a file: it is neither Python nor Go, and not executable.
+func (t target) noProgram() bool {
+	info, err := os.Stat(t.abs)
+	return err == nil && info.Mode()&0o111 == 0 && runtime.GOOS != "windows" && filepath.Ext(t.abs) != ".py" && filepath.Ext(t.abs) != ".go"
+}
+
+// collectsFiles reports whether a conftest.py above a file has pytest collect other files than modules.
+func collectsFiles(file string) bool {
+	dir := Above(file, "conftest.py")
+	return dir != "" && (holds(filepath.Join(dir, "conftest.py"), "def pytest_collect_file") || dir != filepath.Dir(dir) && collectsFiles(filepath.Dir(dir)))
+}
+
 func noTests(word string) error {
 	return refuse("%s: there are neither Python nor Go tests in it: name the --framework, or a --command that runs them", word)
 }
 
-func hasFiles(dir, extension string) bool {
+func hasFiles(dir string, extensions ...string) bool {
 	for file := range testFiles(dir, testFilesLooked) {
-		if strings.HasSuffix(file, extension) {
+		if slices.Contains(extensions, filepath.Ext(file)) {
 			return true
 		}
 	}

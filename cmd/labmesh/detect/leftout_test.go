@@ -1,11 +1,14 @@
 package detect
 
 import (
+	"errors"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/labmesh/labmesh/internal/must"
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
 
@@ -110,6 +113,23 @@ func TestPytestGetsPathsWithoutTestFiles(t *testing.T) {
 	for words, want := range map[string]suiterun.Framework{"src tests": suiterun.Pytest, "src": suiterun.Pytest, "README.md": suiterun.Pytest, "check.sh": ""} {
 		if p, err := Find(Ask{Words: strings.Fields(words)}); err != nil || p.Framework != want {
 			t.Errorf("%s: %q, %v; want %q", words, p.Framework, err, want)
+		}
+	}
+}
+
+func TestPytestGetsFilesThatItsPluginsMayCollect(t *testing.T) {
+	t.Chdir(tree(t, map[string]string{
+		".git/HEAD": "", "books/a.ipynb": "", "a.test.js": "", "run.sh": "",
+		"own/conftest.py": "def pytest_collect_file(parent): pass", "own/deep/conftest.py": "", "own/deep/a.hy": "", "own/run.sh": "",
+	}))
+	must.Do(t, errors.Join(os.Chmod("run.sh", 0o755), os.Chmod("own/run.sh", 0o755)))
+	for line, want := range map[string]suiterun.Framework{
+		"books -- --nbmake": suiterun.Pytest, "books/a.ipynb -- --nbval": suiterun.Pytest, "own/deep/a.hy": suiterun.Pytest,
+		"a.test.js": "", "run.sh -- --fast": "", "own/run.sh": "",
+	} {
+		words, args, _ := strings.Cut(line, " -- ")
+		if p, err := Find(Ask{Words: strings.Fields(words), Args: strings.Fields(args)}); err != nil || p.Framework != want {
+			t.Errorf("%s: %q, %v; want %q", line, p.Framework, err, want)
 		}
 	}
 }
