@@ -183,7 +183,7 @@ func (r *goRun) args(n int) []string {
 	if r.c.conf.FailFast {
 		args = append(args, "-failfast")
 	}
-	return slices.Concat(args, r.c.coverArgs(n), packages, r.choice(cases), r.c.flags.rest, r.c.flags.own) // flags that the tests define are none of Go's
+	return slices.Concat(args, r.c.linkArgs(), r.c.coverArgs(n), packages, r.choice(cases), r.c.flags.rest, r.c.flags.own) // flags that the tests define are none of Go's
 }
 
 // now is the package that Go is at.
