@@ -47,7 +47,8 @@ func (r *testRun) report(rep *suiterun.Report, ok bool, files []brought, covered
 		return f.Reason != "" && slices.ContainsFunc(bad, func(other suite.Fault) bool { return other.Reason == f.Reason })
 	}))
 	if len(p.Ship) > 0 && missesFiles(rep) {
-		fmt.Fprintf(&page, "Only %s went to the workers, as this is no git work tree: `--bundle .` takes all of this directory along.\n", shorten(strings.Join(p.Sent(), ", "), 3*cellCharsMax))
+		sent := slices.DeleteFunc(p.Sent(), func(name string) bool { return within(name, f.ship.leftOut) })
+		fmt.Fprintf(&page, "Only %s went to the workers, as this is no git work tree: `--bundle .` takes all of this directory along.\n", shorten(strings.Join(sent, ", "), 3*cellCharsMax))
 	}
 	for _, line := range page.hints.ofSkips(rep.Results) {
 		page.advise(line)

@@ -452,16 +452,42 @@ func TestOutsideGitWhatTestsNameIsSent(t *testing.T) {
 		{"test_a.py", "open('.env'); open('../up'); listdir('env'); open('env/lib/b'); open('large/set'); listdir('large')", ""},
 		{"work/one/test_a.py", "Path(__file__).parent / 'mine.txt'", "work/one/mine.txt"},
 		{"work/one/test_a.py", "path.exists('work')", ""},
+		{"test_a.py", "open('linked/a.json'); listdir('linked')", ""},
 	} {
 		root := tree(t, map[string]string{
 			"up": "", "p/" + c.test: c.line + "\ndef test_a(): pass\n", "p/rows.csv": "", "p/run.sh": "", "p/data/a.json": "", "p/data/b.json": "", "p/.env": "",
 			"p/env/pyvenv.cfg": "home = /usr", "p/env/lib/b": "", "p/large/set": "", "p/work/one/mine.txt": "", "p/work/other": "",
 		})
 		t.Chdir(filepath.Join(root, "p"))
-		must.Do(t, os.Truncate("large/set", namedBytesMax+1))
+		must.Do(t, os.Truncate("large/set", guessedBytesMax+1))
+		must.Do(t, os.Symlink("data", "linked"))
 		p := must.Get(Find(Ask{Words: []string{c.test}}))(t)
 		if taken := TakeNamed(&p, p.Uses().Paths); strings.Join(p.Beside, " ") != c.want || len(taken) != len(p.Beside) {
 			t.Errorf("%s in %s: %q and %q, want %q", c.line, c.test, p.Beside, taken, c.want)
+		}
+	}
+}
+
+func TestOutsideGitACommandHasItsProjectOrWhatItsTestsImport(t *testing.T) {
+	for _, c := range []struct {
+		project string
+		home    bool
+		want    string
+	}{
+		{"package.json", false, ".mocharc.yml calc.js lib notes.txt package.json test"},
+		{"package.json", true, "calc.js lib"},
+		{"other.json", false, "calc.js lib"},
+	} {
+		root := tree(t, map[string]string{
+			c.project: "", "test/a.test.js": "require('../calc')\nimport b from \"../lib\"\nrequire('notes')", "calc.js": "", "lib/index.js": "",
+			"notes.txt": "", ".mocharc.yml": "", ".npmrc": "", "node_modules/a/b.js": "", "out/CMakeCache.txt": "", "large/set": "",
+		})
+		t.Chdir(root)
+		t.Setenv("HOME", map[bool]string{true: root}[c.home])
+		must.Do(t, os.Truncate("large/set", guessedBytesMax+1))
+		p := must.Get(Find(Ask{Words: []string{"test/a.test.js"}, Command: []string{"mocha"}}))(t)
+		if TakeNamed(&p, p.Uses().Paths); strings.Join(p.Beside, " ") != c.want {
+			t.Errorf("%+v: %q", c, p.Beside)
 		}
 	}
 }

@@ -25,6 +25,8 @@ var (
 
 	// pathConstant is a line that gives a path a name.
 	pathConstant = regexp.MustCompile(`^(?:const |var )?\w+ = ["']([\w.+@-]+/[\w.*/+@-]*)["']`)
+	// nearModule is one that JavaScript or Ruby imports by its path, perhaps without the extension.
+	nearModule = regexp.MustCompile(`(?:(?:require\(|from )["'](\.\.?/[\w./-]+)|require_relative ["']([\w./-]+))["']`)
 	// pathText is a string without blanks, or several that are joined as the parts of a path.
 	pathText  = regexp.MustCompile(`["'][\w.*/+@-]+["'](?:\)?(?: ?/ ?|, )["'][\w.*/+@-]+["'])*`)
 	pathJoint = regexp.MustCompile(`["'][^"']+["']`)
@@ -114,6 +116,13 @@ func (r *reader) test(file string, text []byte) {
 		}
 		for _, text := range pathText.FindAllString(line, -1) {
 			r.parts(file, pathJoint.Split(text[1:len(text)-1], -1))
+		}
+	}
+	for line := range linesWith(text, "require", "from '.", `from ".`) {
+		if m := nearModule.FindStringSubmatch(line); m != nil {
+			if at := path.Join(path.Dir(file), m[1]+m[2]); !r.glob(file, at) {
+				r.glob(file, at+".*")
+			}
 		}
 	}
 	for line := range bytes.Lines(text) {
