@@ -204,3 +204,22 @@ class T(unittest.TestCase):
 		b.run(t, a).want(t, id, labmesh.TestSkipped, want)
 	}
 }
+
+// TestATestThatTracesItselfSeesNoFileOfOurs: coverage.py would count that, and its total would be another than at home.
+func TestATestThatTracesItselfSeesNoFileOfOurs(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const test = `import socket, sys
+def test_a():
+    seen = set()
+    sys.settrace(lambda frame, *_: seen.add(frame.f_code.co_filename))
+    import lib
+    with socket.socket() as s:
+        s.bind(("127.0.0.1", 0))
+    sys.settrace(None)
+    assert lib.__file__ in seen
+    assert not [file for file in seen if "labmesh_" in file and not file.startswith("<")]
+`
+	got := runChunk(t, map[string]string{"test_a.py": test, "lib.py": ""}, suite.Config{Suite: "s", Framework: suite.Pytest, Cases: ids("test_a.py::test_a")})
+	got.want(t, "test_a.py::test_a", labmesh.TestPassed, "")
+}

@@ -258,7 +258,7 @@ func (c *pyChunk) stackText(file string) string {
 	}
 	var b strings.Builder
 	for line := range strings.Lines(string(data)) {
-		if !strings.Contains(line, "/_pytest/") && !strings.Contains(line, "/pluggy/") && !strings.Contains(line, "/"+ownDir+"/") {
+		if !strings.Contains(line, "/_pytest/") && !strings.Contains(line, "/pluggy/") && !strings.Contains(line, "/"+ownDir+"/") && !strings.Contains(line, "<labmesh_hook>") {
 			b.WriteString(line)
 		}
 	}

@@ -13,7 +13,9 @@ from importlib import util
 from importlib.machinery import SourceFileLoader
 from types import CodeType, SimpleNamespace
 
-from labmesh_events import here
+from labmesh_events import here, unseen
+
+unseen()
 
 # A test may import a module while it has replaced these, and count their calls.
 _own = SimpleNamespace(open=io.open, mkdir=os.mkdir, replace=os.replace, access=os.access, getpid=os.getpid, fspath=os.fspath, stat=os.stat,

@@ -4,6 +4,7 @@ An event is one line of JSON, appended to a file in one write. Only the process
 that was started writes: a child that a test forks and that runs on does not,
 except that a port was taken.
 """
+import _imp
 import contextlib
 import errno
 import json
@@ -35,6 +36,12 @@ start = os.path.normpath(os.path.join(here, os.environ.pop("MESH_TEST_DIR", ".")
 PATIENCE_PART = 0.5  # of the time that it took to collect a suite: for more tests of it to come, before another must collect it again
 PATIENCE_LEAST, PATIENCE_MOST = 2, 20  # seconds: who runs the suite says when there will be no more
 PATIENCE_EACH = 0.0003  # seconds more for each test: before any comes, all are listed, looked up and taken back from another
+
+
+def unseen() -> None:
+    """Has the code that calls it, with the functions in that, come from no file. Where it runs amid tests, one that measures
+    coverage would count it for the project's."""
+    _imp._fix_co_filename(sys._getframe(1).f_code, "<labmesh_hook>")  # type: ignore[attr-defined]
 
 
 def clock():
@@ -263,6 +270,7 @@ def watch_ports(events: Events) -> bool:
     sockets = getattr(sys.modules.get("socket"), "socket", None)
     if type(sockets) is not type or sockets.__module__ != "socket" or "bind" in vars(sockets) or not hasattr(sockets, "bind"):
         return False
+    unseen()
     plain, name_of, had, refused = sockets.bind, sockets.getsockname, set(), {}  # the last port, by thread
 
     @wraps(plain)

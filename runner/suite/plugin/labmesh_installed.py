@@ -8,13 +8,15 @@ from functools import wraps
 from importlib.machinery import PathFinder
 from importlib.util import spec_from_file_location
 
-from labmesh_events import here, unlisted
+from labmesh_events import here, unlisted, unseen
 
 TYPE_CHECKING = False  # unittest starts sooner without typing
 if TYPE_CHECKING:
     from collections.abc import Callable
     from importlib.machinery import ModuleSpec
     from typing import Any
+
+unseen()
 
 SECTION = re.compile(r"^\[(?:console|gui)_scripts\].*((?:\n(?!\[).*)*)", re.MULTILINE)
 SCRIPT = re.compile(r"^(\w[\w.+-]*)[ \t]*=[ \t]*([\w.]+)[ \t]*:[ \t]*(\w+)([\w.]*)", re.MULTILINE)
