@@ -3,12 +3,10 @@ package detect
 // Outside git a directory may hold anything, so only a part of it goes to the workers.
 
 import (
-	"io/fs"
 	"maps"
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -82,95 +80,6 @@ func (p *Suite) projectAround() (names []string) {
 		}
 	}
 	return names
-}
-
-var (
-	// manifests make a directory a project of another language.
-	manifests = strings.Fields("package.json deno.json Cargo.toml pom.xml build.gradle build.gradle.kts CMakeLists.txt meson.build Gemfile composer.json")
-	// hiddenConfig sets a test runner up. Other hidden files may hold secrets.
-	hiddenConfig = regexp.MustCompile(`^\.(rspec|(mocha|babel|swc|tap)rc(\.\w+)?)$`)
-)
-
-// otherProject lists the entries of such a project for which there is room. A home directory is none, whatever lies in it.
-func otherProject(root string) (names []string) {
-	home, _ := os.UserHomeDir() // without one the root is not it
-	if root == home || !slices.ContainsFunc(manifests, func(name string) bool { return isFile(filepath.Join(root, name)) }) {
-		return nil
-	}
-	left := room{guessedBytesMax, guessedFilesMax}
-	entries, _ := os.ReadDir(root) // who packs it says why not
-	for _, e := range entries {
-		name, at := e.Name(), filepath.Join(root, e.Name())
-		if (name[0] != '.' || hiddenConfig.MatchString(name)) && !isMade(at) && left.take(at) {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
-// isMade reports whether a tool has filled a directory. What is in there may name paths of this machine, or be the report of an earlier run.
-func isMade(dir string) bool {
-	return slices.Contains([]string{"node_modules", "build", "target"}, filepath.Base(dir)) || isEnvironment(dir) ||
-		isFile(filepath.Join(dir, "CMakeCache.txt")) || isDir(filepath.Join(dir, "meson-private"))
-}
-
-// What only seems to be needed goes along up to so many bytes and files in all: more may be a data set that workers have, or do without.
-const (
-	guessedBytesMax = 32 << 20
-	guessedFilesMax = 5000
-)
-
-// TakeNamed has paths that tests name go along where only a part of the root does, and returns those that would have stayed here.
-// Hidden ones do stay, such as a .env.
-func TakeNamed(p *Suite, named []Use) (taken []Use) {
-	left, sent := room{guessedBytesMax, guessedFilesMax}, p.Sent()
-	if sent == nil || p.Framework == suiterun.Go {
-		return nil
-	}
-	for _, use := range named {
-		switch name := use.Name; {
-		case !filepath.IsLocal(name), strings.Contains("/"+name, "/."):
-		case slices.ContainsFunc(sent, func(part string) bool { return lies(name, part) }):
-		case slices.ContainsFunc(p.Ship, func(part string) bool { return lies(part, name) }): // by chance a directory above the tests has that name
-		case !InEnvironment(p.Root, name) && !throughLink(p.Root, name) && left.take(filepath.Join(p.Root, name)):
-			p.Beside, sent, taken = append(p.Beside, name), append(sent, name), append(taken, use)
-		}
-	}
-	return taken
-}
-
-// throughLink reports whether a path below root is a link, or leads through one.
-func throughLink(root, name string) bool {
-	info, err := os.Lstat(filepath.Join(root, name))
-	return name != "." && (err != nil || info.Mode()&fs.ModeSymlink != 0 || throughLink(root, path.Dir(name)))
-}
-
-// lies reports whether a path is another, or below it.
-func lies(name, within string) bool { return name == within || strings.HasPrefix(name, within+"/") }
-
-// room is how much may still go along.
-type room struct{ bytes, files int64 }
-
-// take makes room for what is at and below a path, and reports whether there was enough.
-func (r *room) take(at string) bool {
-	left := *r
-	err := filepath.WalkDir(at, func(_ string, d fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		if info, err := d.Info(); err == nil {
-			left.bytes -= info.Size()
-		}
-		if left.files--; left.files < 0 || left.bytes < 0 {
-			return fs.SkipAll
-		}
-		return nil
-	})
-	if err != nil || left.files < 0 || left.bytes < 0 {
-		return false
-	}
-	*r = left
-	return true
 }
 
 // Sent lists what goes to the workers where not all of the root does.

@@ -475,7 +475,7 @@ func TestOutsideGitACommandHasItsProjectOrWhatItsTestsImport(t *testing.T) {
 		want    string
 	}{
 		{"package.json", false, ".mocharc.yml calc.js lib notes.txt package.json test"},
-		{"package.json", true, "calc.js lib"},
+		{"package.json", true, "calc.js"},
 		{"other.json", false, "calc.js lib"},
 	} {
 		root := tree(t, map[string]string{
