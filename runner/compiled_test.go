@@ -223,3 +223,16 @@ def test_a():
 	got := runChunk(t, map[string]string{"test_a.py": test, "lib.py": ""}, suite.Config{Suite: "s", Framework: suite.Pytest, Cases: ids("test_a.py::test_a")})
 	got.want(t, "test_a.py::test_a", labmesh.TestPassed, "")
 }
+
+func TestAModuleThatDoesNotCompileHasNoFramesOfTheLoader(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const test = "import unittest\nclass A(unittest.TestCase):\n    def test_a(self): import lib\n"
+	for _, framework := range []suite.Framework{suite.Pytest, suite.Unittest} {
+		got := runChunk(t, map[string]string{"test_a.py": test, "lib.py": "def ("}, suite.Config{Suite: "s", Framework: framework, Cases: ids("test_a.py::A::test_a")})
+		said := got.cases["test_a.py::A::test_a"].Message
+		if !strings.Contains(said, "SyntaxError") || strings.Contains(said, "importlib") || strings.Contains(said, "labmesh") {
+			t.Errorf("%s: %s", framework, said)
+		}
+	}
+}

@@ -15,7 +15,8 @@ from types import CodeType, SimpleNamespace
 
 from labmesh_events import here, unseen
 
-unseen()
+unseen("<frozen importlib._bootstrap_external>")  # it stands in for that, which Python leaves out of the traceback of an import
+__tracebackhide__ = True  # so does pytest
 
 # A test may import a module while it has replaced these, and count their calls.
 _own = SimpleNamespace(open=io.open, mkdir=os.mkdir, replace=os.replace, access=os.access, getpid=os.getpid, fspath=os.fspath, stat=os.stat,

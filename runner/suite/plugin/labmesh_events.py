@@ -38,10 +38,10 @@ PATIENCE_LEAST, PATIENCE_MOST = 2, 20  # seconds: who runs the suite says when t
 PATIENCE_EACH = 0.0003  # seconds more for each test: before any comes, all are listed, looked up and taken back from another
 
 
-def unseen() -> None:
+def unseen(name: str = "<labmesh_hook>") -> None:
     """Has the code that calls it, with the functions in that, come from no file. Where it runs amid tests, one that measures
     coverage would count it for the project's."""
-    _imp._fix_co_filename(sys._getframe(1).f_code, "<labmesh_hook>")  # type: ignore[attr-defined]
+    _imp._fix_co_filename(sys._getframe(1).f_code, name)  # type: ignore[attr-defined]
 
 
 def clock():
