@@ -16,7 +16,7 @@ class Status:
 
     def misses_passes(self, e: Exception) -> bool:
         """Whether an error at the end comes from summing up too few tests, as stats["passed"] or a rate of them does."""
-        empty = type(e).__name__ == "StatisticsError" or isinstance(e, ValueError) and str(e).startswith(("max()", "min()"))
+        empty = type(e).__name__ == "StatisticsError" or isinstance(e, ValueError) and str(e).endswith(("an empty sequence", "argument is empty"))
         return self.of_part is not None and not self.passed and (empty or isinstance(e, (ZeroDivisionError, KeyError, IndexError)))
 
     def watch(self, session: "Session") -> None:
