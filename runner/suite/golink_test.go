@@ -3,6 +3,7 @@
 package suite
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,6 +19,7 @@ echo linked
 case $* in *external*) : >"${1#*=}/go.o" ;; *broken*) exit 2 ;; esac
 while [ "$1" != -o ]; do shift; done
 printf '%-40960s' "$3" >"$2"
+command -p chmod +x "$2"
 `
 
 func TestATestProgramIsLinkedOnlyWhereItMayDiffer(t *testing.T) {
@@ -31,13 +33,15 @@ func TestATestProgramIsLinkedOnlyWhereItMayDiffer(t *testing.T) {
 	kept := func() []string { return filesLike(filepath.Join(dir, "00", "labmesh-")) }
 	for i, c := range []struct {
 		pkg, id, flag string
-		damage, links bool
+		damage        func(file string) error
+		links         bool
 		kept          int
 	}{
 		{pkg: "a", id: "1/x", links: true, kept: 1},
 		{pkg: "a", id: "1/x", kept: 1},
 		{pkg: "a", id: "2/x", links: true, kept: 1},
-		{pkg: "a", id: "2/x", damage: true, links: true, kept: 1},
+		{pkg: "a", id: "2/x", damage: func(file string) error { return os.WriteFile(file, make([]byte, 40<<10), 0o600) }, links: true, kept: 1},
+		{pkg: "a", id: "2/x", damage: func(file string) error { return os.Chmod(file, 0o600) }, links: true, kept: 1},
 		{pkg: "a", id: "2/x", kept: 1},
 		{pkg: "b", id: "3/x", flag: "external", links: true, kept: 1},
 		{pkg: "b", id: "3/x", flag: "external", links: true, kept: 1},
@@ -46,8 +50,8 @@ func TestATestProgramIsLinkedOnlyWhereItMayDiffer(t *testing.T) {
 		{pkg: "a", id: "2/x", flag: "-race", links: true, kept: 2},
 		{pkg: "b", id: "3/x", links: true, kept: 2},
 	} {
-		if c.damage {
-			must.Do(t, os.WriteFile(kept()[0], make([]byte, 40<<10), 0o600))
+		if c.damage != nil {
+			must.Do(t, c.damage(kept()[0]))
 		}
 		cmd := exec.CommandContext(t.Context(), "/bin/sh", script, "100", tool, "-o", out, "-buildid="+c.id, c.flag)
 		cmd.Env = []string{"GOCACHE=" + dir, "TOOLEXEC_IMPORTPATH=" + c.pkg, "PATH=/none"}
@@ -58,6 +62,6 @@ func TestATestProgramIsLinkedOnlyWhereItMayDiffer(t *testing.T) {
 		if program, _ := os.ReadFile(out); err == nil && !strings.HasPrefix(string(program), "-buildid="+c.id+" ") {
 			t.Errorf("run %d has the program %.20q", i, program)
 		}
-		must.Do(t, os.RemoveAll(out+".tmp"))
+		must.Do(t, errors.Join(os.RemoveAll(out), os.RemoveAll(out+".tmp")))
 	}
 }

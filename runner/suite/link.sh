@@ -25,7 +25,7 @@ fi
 package=$cache/labmesh-$(printf %s "$PWD $TOOLEXEC_IMPORTPATH$flags" | sum)
 program=$package-${id%%/*}
 for kept in "$program"-*-d; do
-	if own cp "$kept" "$out" && [ "$kept" = "$program-$(sum <"$out")-d" ]; then
+	if own cp "$kept" "$out" && [ -x "$out" ] && [ "$kept" = "$program-$(sum <"$out")-d" ]; then
 		own touch -c "$kept"
 		exit 0
 	fi
