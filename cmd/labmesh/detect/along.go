@@ -3,6 +3,7 @@ package detect
 // Where only a part of the root goes to the workers, what seems to be needed goes along.
 
 import (
+	"bytes"
 	"io/fs"
 	"os"
 	"path"
@@ -56,23 +57,60 @@ const (
 	guessedFilesMax = 5000
 )
 
+// private are paths that stay here though a test names them.
+var private = regexp.MustCompile(`(?i)(^|/)\.|secret|credential|passw|token[s.]|\bid_[a-z]+\d*$|\.(key|pem|p12)$`)
+
 // TakeNamed has paths that tests name go along where only a part of the root does, and returns those that would have stayed here.
-// Hidden ones do stay, such as a .env. So do the directories of a home: a test may have the word "Documents" for another reason.
+// What looks private does stay, and so do the directories of a home: a test may have the word "Documents" for another reason.
 func TakeNamed(p *Suite, named []Use) (taken []Use) {
 	left, sent := room{guessedBytesMax, guessedFilesMax}, p.Sent()
 	if sent == nil || p.Framework == suiterun.Go {
 		return nil
 	}
-	for _, use := range named {
-		switch name := use.Name; {
-		case !filepath.IsLocal(name), strings.Contains("/"+name, "/."), isDir(filepath.Join(p.Root, name)) && isHome(filepath.Join(p.Root, path.Dir(name))):
+	named = slices.Concat(named, spelledOut(p))
+	for i := 0; i < len(named); i++ {
+		name, at := named[i].Name, filepath.Join(p.Root, named[i].Name)
+		switch {
+		case !filepath.IsLocal(name), private.MatchString(name), isDir(at) && isHome(filepath.Dir(at)):
 		case slices.ContainsFunc(sent, func(part string) bool { return lies(name, part) }):
 		case slices.ContainsFunc(p.Ship, func(part string) bool { return lies(part, name) }): // by chance a directory above the tests has that name
-		case !InEnvironment(p.Root, name) && !throughLink(p.Root, name) && left.take(filepath.Join(p.Root, name)):
-			p.Beside, sent, taken = append(p.Beside, name), append(sent, name), append(taken, use)
+		case !InEnvironment(p.Root, name) && !throughLink(p.Root, name) && left.take(at):
+			p.Beside, sent, taken = append(p.Beside, name), append(sent, name), append(taken, named[i])
+			if path.Ext(name) == ".py" {
+				for _, module := range importedBy(p.Root, []string{name}) {
+					named = append(named, Use{module, name})
+				}
+			}
 		}
 	}
 	return taken
+}
+
+// fileName is a string that has an extension or a directory, whatever a test does with it. A bare *.txt may be of any directory.
+var fileName = regexp.MustCompile(`^[\pL\pN_./][\pL\pM\pN_ ./*+@-]*[./][\pL\pN_*]+$`)
+
+// spelledOut finds the files whose names are strings in tests. Of a pattern that reaches into directories it finds the one above these.
+func spelledOut(p *Suite) []Use {
+	r := reader{root: p.Root, seen: map[string]bool{}}
+	for file := range p.files() {
+		if len(r.seen) > pathsMax {
+			break
+		}
+		if !p.speaks(file) || !ofTests.MatchString(file) || !surelyOfTests.MatchString(file) {
+			continue
+		}
+		for text := range bytes.FieldsFuncSeq(head(filepath.Join(p.Root, file)), func(c rune) bool { return c == '"' || c == '\'' }) {
+			if len(text) > 255 || !fileName.Match(text) {
+				continue
+			}
+			name := string(text)
+			if before, after, _ := strings.Cut(name, "*"); strings.Contains(after, "/") {
+				name = path.Dir(before)
+			}
+			r.look(file, name)
+		}
+	}
+	return r.Paths
 }
 
 // throughLink reports whether a path below root is a link, or leads through one.

@@ -452,11 +452,16 @@ func TestOutsideGitWhatTestsNameIsSent(t *testing.T) {
 		{"test_a.py", "open('.env'); open('../up'); listdir('env'); open('env/lib/b'); open('large/set'); listdir('large')", ""},
 		{"work/one/test_a.py", "Path(__file__).parent / 'mine.txt'", "work/one/mine.txt"},
 		{"work/one/test_a.py", "path.exists('work')", ""},
+		{"test_a.py", "np.loadtxt('rows.csv'); load(\"Werte März.txt\")", "rows.csv Werte März.txt"},
+		{"test_a.py", "glob('data/**/*.json')\nx = 'env', '*.txt'", "data"},
+		{"test_a.py", "run([python, 'tool.py'])", "tool.py calc.py"},
+		{"test_a.py", "open('credentials.json'); load('server.key'); open('id_ed25519')", ""},
 		{"test_a.py", "open('linked/a.json'); listdir('linked')", ""},
 	} {
 		root := tree(t, map[string]string{
 			"up": "", "p/" + c.test: c.line + "\ndef test_a(): pass\n", "p/rows.csv": "", "p/run.sh": "", "p/data/a.json": "", "p/data/b.json": "", "p/.env": "",
 			"p/env/pyvenv.cfg": "home = /usr", "p/env/lib/b": "", "p/large/set": "", "p/work/one/mine.txt": "", "p/work/other": "",
+			"p/Werte März.txt": "", "p/tool.py": "import calc", "p/calc.py": "", "p/credentials.json": "", "p/server.key": "", "p/id_ed25519": "",
 		})
 		t.Chdir(filepath.Join(root, "p"))
 		must.Do(t, os.Truncate("large/set", guessedBytesMax+1))
