@@ -3,7 +3,6 @@ package detect
 // Where only a part of the root goes to the workers, what seems to be needed goes along.
 
 import (
-	"bytes"
 	"io/fs"
 	"os"
 	"path"
@@ -67,7 +66,7 @@ func TakeNamed(p *Suite, named []Use) (taken []Use) {
 	if sent == nil || p.Framework == suiterun.Go {
 		return nil
 	}
-	named = slices.Concat(named, spelledOut(p))
+	named = slices.Clone(named)
 	for i := 0; i < len(named); i++ {
 		name, at := named[i].Name, filepath.Join(p.Root, named[i].Name)
 		switch {
@@ -84,33 +83,6 @@ func TakeNamed(p *Suite, named []Use) (taken []Use) {
 		}
 	}
 	return taken
-}
-
-// fileName is a string that has an extension or a directory, whatever a test does with it. A bare *.txt may be of any directory.
-var fileName = regexp.MustCompile(`^[\pL\pN_./][\pL\pM\pN_ ./*+@-]*[./][\pL\pN_*]+$`)
-
-// spelledOut finds the files whose names are strings in tests. Of a pattern that reaches into directories it finds the one above these.
-func spelledOut(p *Suite) []Use {
-	r := reader{root: p.Root, seen: map[string]bool{}}
-	for file := range p.files() {
-		if len(r.seen) > pathsMax {
-			break
-		}
-		if !p.speaks(file) || !ofTests.MatchString(file) || !surelyOfTests.MatchString(file) {
-			continue
-		}
-		for text := range bytes.FieldsFuncSeq(head(filepath.Join(p.Root, file)), func(c rune) bool { return c == '"' || c == '\'' }) {
-			if len(text) > 255 || !fileName.Match(text) {
-				continue
-			}
-			name := string(text)
-			if before, after, _ := strings.Cut(name, "*"); strings.Contains(after, "/") {
-				name = path.Dir(before)
-			}
-			r.look(file, name)
-		}
-	}
-	return r.Paths
 }
 
 // throughLink reports whether a path below root is a link, or leads through one.

@@ -166,3 +166,20 @@ func TestAConfigurationAboveTheBundleIsFound(t *testing.T) {
 		}
 	}
 }
+
+// TestIgnoredDataIsMissedHoweverATestNamesIt: one that skips itself without, or has a case for each file, does not fail.
+func TestIgnoredDataIsMissedHoweverATestNamesIt(t *testing.T) {
+	for line, want := range map[string]string{
+		`load("ref.npz")`: "ref.npz", `Path('runs').rglob('*.h5')`: "runs/x/a.h5", `glob("runs/**/*.h5")`: "runs/x/a.h5", `it = "it's", 'ref.npz'`: "ref.npz",
+		`save(tmp_path, "ref.npz")`: "", `assert name == "runs"`: "", `load("other.npz")`: "",
+	} {
+		t.Chdir(tree(t, map[string]string{".git/HEAD": "", "test_a.py": "import pytest\n" + line + "\ntmp = 1\n", "ref.npz": "", "runs/x/a.h5": "", "runs/x/README": ""}))
+		p, got := must.Get(Find(Ask{Words: []string{"."}}))(t), ""
+		for _, use := range p.Without([]string{"ref.npz", "runs/x/a.h5"}).Missed(p.Uses().Paths) {
+			got += use.Name
+		}
+		if got != want {
+			t.Errorf("%s: %q, want %q", line, got, want)
+		}
+	}
+}

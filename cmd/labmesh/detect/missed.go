@@ -46,7 +46,10 @@ func (p LeftOut) Missed(named []Use) (missed []Use) {
 	left, within := map[string]bool{}, map[string]string{} // by directory, the first
 	for _, name := range slices.Backward(p.names) {
 		if name = path.Clean(name); path.Base(name) == ".env" || !leftOver.MatchString(name) || path.Ext(name) == ".so" {
-			left[name], within[path.Dir(name)] = true, name
+			left[name] = true
+			for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
+				within[dir] = name
+			}
 		}
 	}
 	holder := func(name string) string {
@@ -59,7 +62,7 @@ func (p LeftOut) Missed(named []Use) (missed []Use) {
 		case holder(use.File) != ".", slices.ContainsFunc(missed, func(other Use) bool { return other.File == use.File || other.Name == use.Name }):
 		case !filepath.IsLocal(use.Name), top != "." && !isEnvironment(filepath.Join(p.Root, top)):
 			missed = append(missed, use)
-		case top == "." && use.Name != "." && within[use.Name] != "":
+		case top == "." && within[use.Name] != "":
 			missed = append(missed, Use{within[use.Name], use.File})
 		}
 	}

@@ -452,7 +452,7 @@ func TestOutsideGitWhatTestsNameIsSent(t *testing.T) {
 		{"test_a.py", "open('.env'); open('../up'); listdir('env'); open('env/lib/b'); open('large/set'); listdir('large')", ""},
 		{"work/one/test_a.py", "Path(__file__).parent / 'mine.txt'", "work/one/mine.txt"},
 		{"work/one/test_a.py", "path.exists('work')", ""},
-		{"test_a.py", "np.loadtxt('rows.csv'); load(\"Werte März.txt\")", "rows.csv Werte März.txt"},
+		{"test_a.py", "np.loadtxt('rows.csv'); load(\"Werte März.txt\")", "Werte März.txt rows.csv"},
 		{"test_a.py", "glob('data/**/*.json')\nx = 'env', '*.txt'", "data"},
 		{"test_a.py", "run([python, 'tool.py'])", "tool.py calc.py"},
 		{"test_a.py", "open('credentials.json'); load('server.key'); open('id_ed25519')", ""},

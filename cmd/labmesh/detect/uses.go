@@ -30,6 +30,8 @@ var (
 	// pathText is a string without blanks, or several that are joined as the parts of a path.
 	pathText  = regexp.MustCompile(`["'][\w.*/+@-]+["'](?:\)?(?: ?/ ?|, )["'][\w.*/+@-]+["'])*`)
 	pathJoint = regexp.MustCompile(`["'][^"']+["']`)
+	// fileName is a string that has an extension or a directory. A bare *.txt may be of any directory.
+	fileName = regexp.MustCompile(`^[\pL\pN_./][\pL\pM\pN_ ./*+@-]*[./][\pL\pN_*]+$`)
 	// pathSigns are in lines that look for files, and ownSigns in those that make their own.
 	pathSigns = []string{"Path(", "path.", "open(", "Open(", "glob(", "Glob(", "listdir(", "walk(", "Stat(", "ReadDir(", "ReadFile(", "exists", `/ "`, "/ '", "subprocess.", "Command(", "connect(", ".read"}
 	ownSigns  = []string{"tmp", "temp_", "tempdir", "TempDir", `"w`, "'w", "write", "mkdir", "makedirs"}
@@ -55,12 +57,15 @@ type reader struct {
 
 // Uses reads the tests of the project, and the sources that they may run.
 func (p *Suite) Uses() Uses {
-	r := reader{root: p.Root, seen: map[string]bool{}}
+	r, loose := reader{root: p.Root, seen: map[string]bool{}}, reader{root: p.Root, seen: map[string]bool{}} // each has its own bound
 	for file := range p.files() {
 		switch {
 		case !p.speaks(file):
 		case ofTests.MatchString(file):
-			r.test(file, head(filepath.Join(p.Root, file)))
+			text := head(filepath.Join(p.Root, file))
+			if r.test(file, text); surelyOfTests.MatchString(file) {
+				loose.fileNames(file, text)
+			}
 		case p.Framework == suiterun.Go || path.Ext(file) == ".py" && isFile(filepath.Join(p.Root, path.Dir(file), "__init__.py")):
 			r.source(file, head(filepath.Join(p.Root, file)), true)
 		}
@@ -70,6 +75,7 @@ func (p *Suite) Uses() Uses {
 			r.source(script.Name, head(filepath.Join(p.Root, script.Name)), false)
 		}
 	}
+	r.Paths = append(r.Paths, slices.DeleteFunc(loose.Paths, func(use Use) bool { return r.seen[use.Name] })...)
 	return r.Uses
 }
 
@@ -111,7 +117,7 @@ func (p *Suite) files() iter.Seq[string] {
 
 func (r *reader) test(file string, text []byte) {
 	for line := range linesWith(text, pathSigns...) {
-		if !strings.ContainsAny(line, `"'`) || slices.ContainsFunc(ownSigns, func(sign string) bool { return strings.Contains(line, sign) }) {
+		if !strings.ContainsAny(line, `"'`) || makesOwn(line) {
 			continue
 		}
 		for _, text := range pathText.FindAllString(line, -1) {
@@ -134,6 +140,38 @@ func (r *reader) test(file string, text []byte) {
 		}
 	}
 	r.source(file, text, !surelyOfTests.MatchString(file))
+}
+
+// fileNames takes the strings that name files, whichever function gets them. Of a pattern that reaches into directories it takes the one above these.
+func (r *reader) fileNames(file string, text []byte) {
+	for _, quote := range []string{`"`, "'"} {
+		end := -1
+		for word := range bytes.SplitSeq(text, []byte(quote)) {
+			if end += len(word) + 1; len(word) > 255 || bytes.IndexByte(word, '.') < 0 && bytes.IndexByte(word, '/') < 0 || bytes.ContainsAny(word, "(),=\n") {
+				continue // the expression is much slower
+			}
+			if len(r.seen) > pathsMax || !fileName.Match(word) || makesOwn(lineAround(text, end)) {
+				continue
+			}
+			name := string(word)
+			if before, after, _ := strings.Cut(name, "*"); strings.Contains(after, "/") {
+				name = path.Dir(before)
+			}
+			r.look(file, name)
+		}
+	}
+}
+
+// lineAround is the line at a place in a text, or the part of a long one that is close to it.
+func lineAround(text []byte, at int) string {
+	const near = 500
+	before := text[max(at-near, 0):at]
+	after, _, _ := bytes.Cut(text[at:min(at+near, len(text))], []byte("\n"))
+	return string(before[bytes.LastIndexByte(before, '\n')+1:]) + string(after)
+}
+
+func makesOwn(line string) bool {
+	return slices.ContainsFunc(ownSigns, func(sign string) bool { return strings.Contains(line, sign) })
 }
 
 // source reads a file that tests may run.
