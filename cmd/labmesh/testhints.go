@@ -96,11 +96,22 @@ func (h *hinter) ofSkips(results []suite.Result) (lines []string) {
 		if reasons[why] = true; len(reasons) > failuresRead || len(lines) >= leftShown {
 			break
 		}
-		for _, line := range h.fresh(append(h.unsent(why), h.has.lacked(skippedFor, why)...)) {
+		for _, line := range h.fresh(slices.Concat(h.unsent(why), h.has.lacked(skippedFor, why), h.ofParameters(why))) {
 			lines = append(lines, printable(r.Case.ID)+" was skipped: "+line)
 		}
 	}
 	return lines
+}
+
+// ofParameters is a guess where pytest has no parameters for a test.
+func (h *hinter) ofParameters(why string) []string {
+	if !strings.Contains(why, "got empty parameter set") {
+		return nil
+	}
+	if name := detect.AnyData(h.ship.root, h.ship.leftOut); name != "" {
+		return []string{"it has no parameters. If it makes them of files: " + h.ship.bring(name)}
+	}
+	return nil
 }
 
 // unsent are files that a message misses, and that stayed here.

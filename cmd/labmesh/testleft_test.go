@@ -101,9 +101,10 @@ func TestASkipForWhatThisMachineHasGetsAHint(t *testing.T) {
 		"could not import 'torch': No module named 'torch'": "--requirements", "requires torch": "--requirements", "m.pt is missing": "--include m.pt",
 		`exec: "dot": executable file not found in $PATH`: "PATH", "`dot` binary is not installed": "PATH",
 		"No module named 'dot'": "", "requires torch 3 or later": "", "file not found": "", "requires postgres": "", "No module named 'torch.xla'": "",
+		"got empty parameter set for (f)": "--include m.pt",
 	} {
 		skipped := suite.Result{Verdict: labmesh.TestSkipped, Runs: []suite.Run{{TestCase: labmesh.TestCase{Message: why}}}}
-		h := hinter{ship: &shipping{root: root, leftOut: []string{"m.pt"}}, here: root, has: equipment{[]string{root + "/bin"}, []string{root + "/site"}, []string{"postgres"}}}
+		h := hinter{ship: &shipping{root: root, leftOut: []string{".cache/", "dist/", "m.pt"}}, here: root, has: equipment{[]string{root + "/bin"}, []string{root + "/site"}, []string{"postgres"}}}
 		got := h.ofSkips([]suite.Result{skipped, skipped})
 		if len(got) != min(len(want), 1) || !strings.Contains(strings.Join(got, ""), want) {
 			t.Errorf("%s: %q", why, got)

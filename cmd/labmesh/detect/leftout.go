@@ -88,6 +88,16 @@ func (p LeftOut) Data() string {
 	return ""
 }
 
+// AnyData finds, among paths of root that do not go to the workers, the first that no tool seems to have made; "" where there is none.
+func AnyData(root string, leftOut []string) string {
+	for _, name := range leftOut {
+		if !leftOver.MatchString(name) && !pythonSkips.MatchString(name) && path.Ext(name) != ".py" && !isMade(filepath.Join(root, name)) {
+			return path.Clean(name)
+		}
+	}
+	return ""
+}
+
 // InPackage finds, among paths of root that do not go to the workers, the first that lies in a package of Python; "" where there is none.
 // An installation may have made it, and programs look for such files under other names. Several of a directory are dir/*.
 func InPackage(root string, leftOut []string) string {
