@@ -171,6 +171,8 @@ func TestAConfigurationAboveTheBundleIsFound(t *testing.T) {
 func TestIgnoredDataIsMissedHoweverATestNamesIt(t *testing.T) {
 	for line, want := range map[string]string{
 		`load("ref.npz")`: "ref.npz", `Path('runs').rglob('*.h5')`: "runs/x/a.h5", `glob("runs/**/*.h5")`: "runs/x/a.h5", `it = "it's", 'ref.npz'`: "ref.npz",
+		`load(f"runs/x/{name}.h5")`: "runs/x/a.h5", `load("runs/%s/a.h5" % x)`: "runs/x/a.h5", `DATA_DIR = "runs"`: "runs/x/a.h5", `isdir("runs")`: "runs/x/a.h5",
+		`NAME = "runs"`: "", `load(f"{name}.npz")`: "",
 		`save(tmp_path, "ref.npz")`: "", `assert name == "runs"`: "", `load("other.npz")`: "",
 	} {
 		t.Chdir(tree(t, map[string]string{".git/HEAD": "", "test_a.py": "import pytest\n" + line + "\ntmp = 1\n", "ref.npz": "", "runs/x/a.h5": "", "runs/x/README": ""}))

@@ -24,16 +24,18 @@ var (
 	testFile      = regexp.MustCompile(`^test_.*\.py$|_test\.(py|go)$`)
 
 	// pathConstant is a line that gives a path a name.
-	pathConstant = regexp.MustCompile(`^(?:const |var )?\w+ = ["']([\w.+@-]+/[\w.*/+@-]*)["']`)
+	pathConstant = regexp.MustCompile(`^(?:const |var )?(?:\w+ = ["']([\w.+@-]+/[\w.*/+@-]*)|\w*(?i:dir|folder|path) = ["']([\w-]+))["']`)
 	// nearModule is one that JavaScript or Ruby imports by its path, perhaps without the extension.
 	nearModule = regexp.MustCompile(`(?:(?:require\(|from )["'](\.\.?/[\w./-]+)|require_relative ["']([\w./-]+))["']`)
 	// pathText is a string without blanks, or several that are joined as the parts of a path.
 	pathText  = regexp.MustCompile(`["'][\w.*/+@-]+["'](?:\)?(?: ?/ ?|, )["'][\w.*/+@-]+["'])*`)
 	pathJoint = regexp.MustCompile(`["'][^"']+["']`)
 	// fileName is a string that has an extension or a directory. A bare *.txt may be of any directory.
-	fileName = regexp.MustCompile(`^[\pL\pN_./][\pL\pM\pN_ ./*+@-]*[./][\pL\pN_*]+$`)
+	fileName = regexp.MustCompile(`^[\pL\pN_./][\pL\pM\pN_ ./*+@{}%-]*[./][\pL\pN_*{}%]+$`)
+	// gap is where a format has a value put in.
+	gap = regexp.MustCompile(`\{[^{}]*\}|%\d*[sdv]`)
 	// pathSigns are in lines that look for files, and ownSigns in those that make their own.
-	pathSigns = []string{"Path(", "path.", "open(", "Open(", "glob(", "Glob(", "listdir(", "walk(", "Stat(", "ReadDir(", "ReadFile(", "exists", `/ "`, "/ '", "subprocess.", "Command(", "connect(", ".read"}
+	pathSigns = []string{"Path(", "path.", "open(", "Open(", "glob(", "Glob(", "listdir(", "scandir(", "isdir(", "isfile(", "walk(", "DirFS(", "Stat(", "ReadDir(", "ReadFile(", "exists", `/ "`, "/ '", "subprocess.", "Command(", "connect(", ".read"}
 	ownSigns  = []string{"tmp", "temp_", "tempdir", "TempDir", `"w`, "'w", "write", "mkdir", "makedirs"}
 )
 
@@ -132,11 +134,11 @@ func (r *reader) test(file string, text []byte) {
 		}
 	}
 	for line := range bytes.Lines(text) {
-		if line[0] <= ' ' || bytes.IndexByte(line, '/') < 0 {
+		if line[0] <= ' ' || !bytes.Contains(line, []byte(" = ")) {
 			continue // the expression is much slower
 		}
 		if m := pathConstant.FindSubmatch(line); m != nil {
-			r.look(file, string(m[1]))
+			r.look(file, string(m[1])+string(m[2]))
 		}
 	}
 	r.source(file, text, !surelyOfTests.MatchString(file))
@@ -153,7 +155,7 @@ func (r *reader) fileNames(file string, text []byte) {
 			if len(r.seen) > pathsMax || !fileName.Match(word) || makesOwn(lineAround(text, end)) {
 				continue
 			}
-			name := string(word)
+			name := gap.ReplaceAllString(string(word), "*")
 			if before, after, _ := strings.Cut(name, "*"); strings.Contains(after, "/") {
 				name = path.Dir(before)
 			}
