@@ -30,7 +30,7 @@ func otherProject(root string) (names []string) {
 	entries, _ := os.ReadDir(root) // who packs it says why not
 	for _, e := range entries {
 		name, at := e.Name(), filepath.Join(root, e.Name())
-		if (name[0] != '.' || hiddenConfig.MatchString(name)) && !isMade(at) && left.take(at) {
+		if (!private.MatchString(name) || hiddenConfig.MatchString(name)) && !isMade(at) && left.take(at) {
 			names = append(names, name)
 		}
 	}
@@ -56,7 +56,7 @@ const (
 	guessedFilesMax = 5000
 )
 
-// private are paths that stay here though a test names them.
+// private are paths that stay here though they seem to be needed.
 var private = regexp.MustCompile(`(?i)(^|/)\.|secret|credential|passw|token[s.]|\bid_[a-z]+\d*$|\.(key|pem|p12)$`)
 
 // TakeNamed has paths that tests name go along where only a part of the root does, and returns those that would have stayed here.

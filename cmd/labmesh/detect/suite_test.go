@@ -485,7 +485,7 @@ func TestOutsideGitACommandHasItsProjectOrWhatItsTestsImport(t *testing.T) {
 	} {
 		root := tree(t, map[string]string{
 			c.project: "", "test/a.test.js": "require('../calc')\nimport b from \"../lib\"\nrequire('notes')", "calc.js": "", "lib/index.js": "",
-			"notes.txt": "", ".mocharc.yml": "", ".npmrc": "", "node_modules/a/b.js": "", "out/CMakeCache.txt": "", "large/set": "",
+			"notes.txt": "", ".mocharc.yml": "", ".npmrc": "", "credentials.json": "", "node_modules/a/b.js": "", "out/CMakeCache.txt": "", "large/set": "",
 		})
 		t.Chdir(root)
 		t.Setenv("HOME", map[bool]string{true: root}[c.home])
