@@ -450,8 +450,8 @@ func TestOutsideGitWhatTestsNameIsSent(t *testing.T) {
 		{"test_a.py", "glob('data/*.json')", "data/a.json data/b.json"},
 		{"test_a.py", "open('data/a.json'); listdir('data')", "data/a.json data"},
 		{"test_a.py", "open('.env'); open('../up'); listdir('env'); open('env/lib/b'); open('large/set'); listdir('large')", ""},
-		{"work/one/test_a.py", "Path(__file__).parent / 'mine.txt'", "work/one/mine.txt"},
-		{"work/one/test_a.py", "path.exists('work')", ""},
+		{"jobs/one/test_a.py", "Path(__file__).parent / 'mine.txt'", "jobs/one/mine.txt"},
+		{"jobs/one/test_a.py", "path.exists('jobs')", ""},
 		{"test_a.py", "np.loadtxt('rows.csv'); load(\"Werte März.txt\")", "Werte März.txt rows.csv"},
 		{"test_a.py", "glob('data/**/*.json')\nx = 'env', '*.txt'", "data"},
 		{"test_a.py", "run([python, 'tool.py'])", "tool.py calc.py"},
@@ -460,7 +460,7 @@ func TestOutsideGitWhatTestsNameIsSent(t *testing.T) {
 	} {
 		root := tree(t, map[string]string{
 			"up": "", "p/" + c.test: c.line + "\ndef test_a(): pass\n", "p/rows.csv": "", "p/run.sh": "", "p/data/a.json": "", "p/data/b.json": "", "p/.env": "",
-			"p/env/pyvenv.cfg": "home = /usr", "p/env/lib/b": "", "p/large/set": "", "p/work/one/mine.txt": "", "p/work/other": "",
+			"p/env/pyvenv.cfg": "", "p/env/lib/b": "", "p/large/set": "", "p/jobs/one/mine.txt": "", "p/jobs/other": "",
 			"p/Werte März.txt": "", "p/tool.py": "import calc", "p/calc.py": "", "p/credentials.json": "", "p/server.key": "", "p/id_ed25519": "",
 		})
 		t.Chdir(filepath.Join(root, "p"))
