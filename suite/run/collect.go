@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 	"time"
 
@@ -207,14 +208,19 @@ func overhead(took time.Duration) float64 {
 	return min(max(collectPart*took.Seconds(), overheadLeast), overheadMost)
 }
 
-// sayWhy says why the collection waits, each reason once.
+// figures are what changes in a reason while it holds: a time to wait, the tasks that go first.
+var figures = regexp.MustCompile(`\b\d[\d.hms]*\b`)
+
+// sayWhy says why the collection waits, each reason once. Its figures are kept up to date in the progress alone.
 func (c *collector) sayWhy(id labmesh.TaskID) {
 	w, err := c.link.cfg.Mesh.Why(c.link.work, id)
 	switch {
 	case err != nil:
 	case w.Status != labmesh.Pending:
 		c.waiting = ""
-	case w.Summary != c.waiting:
+	case figures.ReplaceAllString(w.Summary, "") == figures.ReplaceAllString(c.waiting, ""):
+		c.waiting = w.Summary
+	default:
 		c.waiting = w.Summary
 		c.link.cfg.Note("labmesh: the suite waits: %s", w.Summary)
 		for _, worker := range w.Workers {

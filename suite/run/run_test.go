@@ -328,6 +328,35 @@ func TestACollectionThatWaitsSaysWhy(t *testing.T) {
 	})
 }
 
+// waitsLonger is a mesh whose estimate of a start changes each time that it is asked.
+type waitsLonger struct {
+	run.Mesh
+	asked int
+}
+
+func (m *waitsLonger) Why(_ context.Context, id labmesh.TaskID) (api.Why, error) {
+	m.asked++
+	return api.Why{Task: id, Status: labmesh.Pending, Summary: fmt.Sprintf("it starts in about %s", time.Duration(55+m.asked)*time.Second)}, nil
+}
+
+func TestAReasonToWaitIsNotSaidAgainForItsEstimate(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := newFake("w1")
+		m.collected, m.pending = lines(3), time.Minute
+		var notes, shown []string
+		cfg := config(m)
+		cfg.Mesh = &waitsLonger{Mesh: m}
+		cfg.Note = func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
+		cfg.Show = func(p run.Progress) { shown = append(shown, p.Waiting) }
+		must.Get(run.Run(t.Context(), cfg))(t)
+		if want := []string{"labmesh: the suite waits: it starts in about 56s"}; !slices.Equal(notes, want) || !slices.Contains(shown, "it starts in about 1m0s") {
+			t.Errorf("notes %q, and the progress has %q", notes, shown)
+		}
+		m.wg.Wait()
+	})
+}
+
 // As right after a start, when a worker has registered and its tools are still being asked. The word
 // that it has them comes at any time: while the tests are collected, later, or never, with a broken stream.
 func TestAWorkerThatTellsOfItsToolsLaterIsUsed(t *testing.T) {
