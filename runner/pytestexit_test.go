@@ -133,3 +133,33 @@ func TestALoopOfTheSuiteRunsNothingWhereTestsAreCollected(t *testing.T) {
 		t.Errorf("%v: %+v", err, c.collected)
 	}
 }
+
+// TestPytestThatIsStartedAgainRunsItsChunk, as for libfaketime or a PYTHONHASHSEED.
+func TestPytestThatIsStartedAgainRunsItsChunk(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const tests = `import os, posix, sys
+def test_good(): assert os.environ["PYTHONHASHSEED"] == "7" and os.execv is posix.execv and os.path.basename(os.getcwd()) == "sub"
+def test_flags(pytestconfig): assert sys.dont_write_bytecode and pytestconfig.option.showlocals
+def test_of_another(): os._exit(9)
+`
+	for again, flags := range map[string]labmesh.TestVerdict{
+		`os.execve(sys.argv[0], sys.argv, os.environ)`:                                         labmesh.TestFailed,
+		`os.execv(sys.executable, [sys.executable, "-B", *sys.argv, "-l"])`:                    labmesh.TestPassed,
+		`os.execlp(sys.executable, "python", "-B", "-m", "pytest", "-l", *sys.argv[1:])`:       labmesh.TestPassed,
+		`os.execl(sys.executable, sys.executable, "-mpytest", *config.invocation_params.args)`: labmesh.TestFailed,
+	} {
+		conf := `import os, sys
+def pytest_configure(config):
+    if "PYTHONHASHSEED" not in os.environ:
+        os.environ["PYTHONHASHSEED"] = "7"
+        ` + again
+		b := newBed(t)
+		cases := ids("sub/test_a.py::test_good sub/test_a.py::test_flags")
+		a := b.attempt(t, map[string]string{"sub/conftest.py": conf, "sub/test_a.py": tests}, suite.Config{Framework: suite.Pytest, Paths: []string{"sub/test_a.py"}, Cases: cases})
+		a.Task.Spec.Env = map[string]string{"MESH_TEST_DIR": "sub"}
+		c := b.run(t, a)
+		c.want(t, cases[0], labmesh.TestPassed, "")
+		c.want(t, cases[1], flags, "")
+	}
+}

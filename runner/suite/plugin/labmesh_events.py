@@ -30,6 +30,7 @@ SURROGATE = re.compile("[\ud800-\udfff]")
 _own = SimpleNamespace(open=os.open, write=os.write, pread=os.pread, fstat=os.fstat, getpid=os.getpid, flock=flock,
                        dumps=json.JSONEncoder().encode, loads=json.JSONDecoder().decode, clock=time.perf_counter, sleep=time.sleep)
 _pid = os.getpid()
+first_environment = dict(os.environ)
 here = os.getcwd()  # where the suite is: modules and tests may go elsewhere
 start = os.path.normpath(os.path.join(here, os.environ.pop("MESH_TEST_DIR", ".")))  # where its tests begin
 

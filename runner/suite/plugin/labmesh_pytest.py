@@ -1,7 +1,7 @@
 """Runs or collects pytest tests by a plan, and says as an event what became of each.
 
-Started as a program: python3 labmesh_pytest.py plan.json. It needs no place on
-PYTHONPATH, so nothing of it is seen by tests or by what they start.
+Started as a program: python3 labmesh_pytest.py plan.json [ARGUMENT...]. It needs
+no place on PYTHONPATH, so nothing of it is seen by tests or by what they start.
 """
 import copy
 import os
@@ -635,6 +635,7 @@ def main():
     import labmesh_needs as needs
     from labmesh_compiled import keep_compiled, keep_rewritten
     from labmesh_installed import install
+    from labmesh_restart import Restarts
     from labmesh_start import give_way
     from labmesh_times import Stopwatch
 
@@ -651,7 +652,7 @@ def main():
 
     bound_capture()
     keep_rewritten(plan["compiled"])
-    paths, given = [helpers.from_start(path) for path in helpers.paths_of(plan, events)], arguments(plan, helpers)
+    paths, given = [helpers.from_start(path) for path in helpers.paths_of(plan, events)], arguments(plan, helpers) + sys.argv[2:]
     paths = ["./" + path if path.startswith(("-", "@")) else path for path in paths]  # else they are options
     args = ["-o", "cache_dir=" + plan["cache"], "--continue-on-collection-errors"] + configuration(given, paths, helpers.here)
     if plan.get("collect"):
@@ -660,10 +661,10 @@ def main():
     code, failed_by, part, watch = 0, "", False, Stopwatch(helpers.clock)
     if paths:
         plugin = Plugin(pytest, helpers, plan, events, watch)
-        sys.argv[:] = as_typed(paths, given)
+        own, sys.argv[:] = sys.argv[:], as_typed(paths, given)
         access = os.access  # tests may leave mocks behind
         try:
-            code = int(pytest.main(args, plugins=[plugin, hooks(pytest, plugin, needs, cover, machine)]))
+            code = int(pytest.main(args, plugins=[plugin, hooks(pytest, plugin, needs, cover, machine), Restarts(own, args)]))
         except Exception as e:  # as for a file that is found open at the end, under -W error: its traceback is too long to be kept
             why = "%s: %s" % (type(e).__name__, first_line(str(e)))
             if not plugin.status.misses_passes(e):
