@@ -15,6 +15,7 @@ import (
 // Tests that pytest sees and unittest does not.
 var (
 	pytestSign   = regexp.MustCompile(`(?m)^(import ([\w.]+, *)*pytest\b|from pytest\b|[ \t]*@pytest\.)`)
+	pluginSign   = regexp.MustCompile(`(?m)^((from|import) pytest_|def describe_)`) // tests of pytest-bdd and pytest-describe have no def test_
 	nosesSign    = regexp.MustCompile(`(?m)^[ \t]*__test__ ?= ?True`)
 	nosesSetup   = regexp.MustCompile(`\ndef ((?:setup|teardown)_module)\(`)
 	topFunction  = regexp.MustCompile(`\n(?:async )?def[ \t]+(test\w*)(\(\s*\))?`)
@@ -39,7 +40,7 @@ func looksLikePytest(path string) bool {
 	if name == "conftest.py" || bytes.Contains(text, []byte("pytest")) && pytestSign.Match(text) || hasFunctions(text) || asForNose(text) {
 		return true
 	}
-	return isPythonTest(name) && (testFunction.Match(text) || !bytes.Contains(text, []byte("TestCase")) && importsFunctions(filepath.Dir(path), text))
+	return isPythonTest(name) && (testFunction.Match(text) || !bytes.Contains(text, []byte("TestCase")) && (pluginSign.Match(text) || importsFunctions(filepath.Dir(path), text)))
 }
 
 // hasFunctions reports whether a file defines test functions. One with parameters that is called beside a TestCase is a helper.

@@ -36,17 +36,20 @@ func TestNoTestIsLeftToAFrameworkThatDoesNotSeeIt(t *testing.T) {
 	t.Parallel()
 	const base = "class Base:\n    def test_x(self): pass\n"
 	for text, want := range map[string]suiterun.Framework{
-		"class TestX(object):\n    \"\"\"doc\"\"\"\n\n    def test_c(self): pass\n":                    "pytest",
-		"class TestX:\r\n    y = 1\r\n\r\n    def test_c(self): pass\r\n":                              "pytest",
-		"import sys\nif sys.platform == 'linux':\n    def test_c(): pass\n":                            "pytest",
-		"if True:\n    def test_c(tmp_path): pass\n":                                                   "pytest",
-		"def make(n): return lambda: None\ntest_0 = make(0)\n":                                         "pytest",
-		"from base import Base\nclass TestB(Base):\n    pass\n":                                        "pytest",
-		"import unittest\ndef test_suite():\n    s = 1\n\n    return unittest.TestSuite([s])\n":        "unittest",
-		"import unittest\ndef test_suite():\n    assert 1\ndef other(): unittest.TestSuite()\n":        "pytest",
-		"from cases import Case\nclass TestB(Case):\n    def test_c(self): pass\n":                     "unittest",
-		"import unittest\nif True:\n    class B(unittest.TestCase):\n        def test_c(self): pass\n": "unittest",
-		"from django.test import TestCase\nclass TestB(TestCase):\n    def test_c(self): pass\n":       "unittest",
+		"class TestX(object):\n    \"\"\"doc\"\"\"\n\n    def test_c(self): pass\n":                      "pytest",
+		"class TestX:\r\n    y = 1\r\n\r\n    def test_c(self): pass\r\n":                                "pytest",
+		"import sys\nif sys.platform == 'linux':\n    def test_c(): pass\n":                              "pytest",
+		"if True:\n    def test_c(tmp_path): pass\n":                                                     "pytest",
+		"def make(n): return lambda: None\ntest_0 = make(0)\n":                                           "pytest",
+		"from pytest_bdd import scenarios\nscenarios('features')\n":                                      "pytest",
+		"def describe_a():\n    def it_works(): pass\n":                                                  "pytest",
+		"import unittest\nimport pytest_mine\nclass B(unittest.TestCase):\n    def test_c(self): pass\n": "unittest",
+		"from base import Base\nclass TestB(Base):\n    pass\n":                                          "pytest",
+		"import unittest\ndef test_suite():\n    s = 1\n\n    return unittest.TestSuite([s])\n":          "unittest",
+		"import unittest\ndef test_suite():\n    assert 1\ndef other(): unittest.TestSuite()\n":          "pytest",
+		"from cases import Case\nclass TestB(Case):\n    def test_c(self): pass\n":                       "unittest",
+		"import unittest\nif True:\n    class B(unittest.TestCase):\n        def test_c(self): pass\n":   "unittest",
+		"from django.test import TestCase\nclass TestB(TestCase):\n    def test_c(self): pass\n":         "unittest",
 	} {
 		dir := tree(t, map[string]string{".git/HEAD": "", "test_a.py": unittestFile, "base.py": base, "cases.py": "import unittest\nclass Case(unittest.TestCase): pass\n", "test_b.py": text})
 		if p, err := Find(Ask{Words: []string{dir}}); err != nil || p.Framework != want {
