@@ -30,6 +30,9 @@ const (
 	installedBytesMax = 32 << 10
 )
 
+// testOrder has the order of the files in some directories, as [detect.Uses.Order] writes it.
+const testOrder = "MESH_TEST_ORDER"
+
 // pythonShaping are the variables that turn the checks of Python on or off, and choose the settings and back ends of common libraries.
 var pythonShaping = strings.Fields(`PYTHONWARNINGS PYTHONDEVMODE PYTHONOPTIMIZE PYTHONWARNDEFAULTENCODING PYTHONASYNCIODEBUG PYTHONUTF8 PYTHONHASHSEED PYTHONDONTWRITEBYTECODE
 	PYTHONSAFEPATH PYTHONIOENCODING PYTHONCOERCECLOCALE PYTHONINTMAXSTRDIGITS PYTHONMALLOC DJANGO_SETTINGS_MODULE DJANGO_CONFIGURATION QT_API PYTEST_QT_API MUJOCO_GL PYOPENGL_PLATFORM
@@ -104,6 +107,16 @@ func setUnlessGiven(task *labmesh.Spec, name, value string) {
 func nameThere(task *labmesh.Spec, root string) {
 	if name := filepath.Base(root); utf8.ValidString(name) {
 		setUnlessGiven(task, labmesh.RootVariable, name)
+	}
+}
+
+// orderThere has Python list the directories of a suite as it does here, unless --env says otherwise.
+func orderThere(cfg *suiterun.Config, uses *detect.Uses, root string) {
+	if cfg.Framework != suiterun.Pytest && cfg.Framework != suiterun.Unittest {
+		return
+	}
+	if order := uses.Order(root); order != "" {
+		setUnlessGiven(&cfg.Task, testOrder, order)
 	}
 }
 

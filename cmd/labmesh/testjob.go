@@ -72,6 +72,7 @@ func (r *testRun) resume(ctx context.Context, spec labmesh.Spec, job suiterun.Jo
 	delete(job.Task.Env, labmesh.RootVariable)
 	delete(job.Task.Env, suiterun.PytestAt)
 	delete(job.Task.Env, suiterun.HomeHas)
+	delete(job.Task.Env, testOrder)
 	job.Task.Bundle = r.files
 	same, err := json.Marshal([]any{r.f.resume, spec.Name, job})
 	if err != nil {

@@ -68,6 +68,7 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	if uses.Visible {
 		setUnlessGiven(&cfg.Task, labmesh.VisibleVariable, "1")
 	}
+	orderThere(&cfg, &uses, p.Root)
 	r.noteNamed(named)
 	r.noteDifferences(built, uses)
 	cfg.Mesh, cfg.Task.Bundle, cfg.Task.Labels = c, id, withCommit(cfg.Task.Labels, commit)

@@ -45,9 +45,10 @@ type Use struct{ Name, File string }
 // Uses is what the tests of a project seem to ask for. Each thing is there once, and files are named from the root.
 type Uses struct {
 	Variables []Use
-	Paths     []Use  // that are there, from the root; some may lead out of it
-	Git       string // a file that asks for the repository; "" where none does
-	Visible   bool   // they may pass over all files where a directory above the project is hidden
+	Paths     []Use    // that are there, from the root; some may lead out of it
+	Lists     []string // files of tests in Python that list a directory
+	Git       string   // a file that asks for the repository; "" where none does
+	Visible   bool     // they may pass over all files where a directory above the project is hidden
 }
 
 // reader gathers Uses.
@@ -67,6 +68,9 @@ func (p *Suite) Uses() Uses {
 			text := head(filepath.Join(p.Root, file))
 			if r.test(file, text); surelyOfTests.MatchString(file) {
 				loose.fileNames(file, text)
+			}
+			if path.Ext(file) == ".py" && slices.ContainsFunc(listSigns, func(sign string) bool { return bytes.Contains(text, []byte(sign)) }) {
+				r.Lists = append(r.Lists, file)
 			}
 		case p.Framework == suiterun.Go || path.Ext(file) == ".py" && isFile(filepath.Join(p.Root, path.Dir(file), "__init__.py")):
 			r.source(file, head(filepath.Join(p.Root, file)), true)

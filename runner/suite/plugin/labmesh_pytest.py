@@ -39,7 +39,7 @@ WARNINGS_MAX, WARNING_MAX = 100, 300  # of one interpreter, and characters of ea
 
 
 class Plugin:
-    def __init__(self, pytest, helpers, plan, events, watch):
+    def __init__(self, pytest, helpers, plan, events, watch, chance):
         self.pytest = pytest
         self.helpers = helpers
         self.plan = plan
@@ -49,6 +49,7 @@ class Plugin:
         self.earlier = 0  # how many of them are failures in tries before its last
         self.beside, self.unannounced = {}, {}  # and of those that a plugin runs itself, perhaps several at once: with a start, and without
         self.watch = watch
+        self.chance = chance
         self.finished = None  # its run, once a try of it has ended
         self.said = False  # whether there was a start or a report of it
         self.within = False  # pytest's own protocol for a test; plugins may run tests without
@@ -245,7 +246,7 @@ class Plugin:
             return
         verdict, text = final(reports)
         if verdict in ("failed", "error") and self.words and self.item:
-            text += not_known(self.words.unknown_marks([self.item]))
+            text += not_known(self.words.unknown_marks([self.item])) + self.chance.note(self.config)
         if verdict == "skipped" and " depends on " in text:
             text += self.unmet
         name = run.get("of", run["id"])
@@ -476,6 +477,7 @@ def hooks(pytest, plugin, needs, cover, machine):
             yield
             if hasattr(session.config, "labmesh_session"):  # else the collection broke off
                 settle_names(session.items, plugin, pytest.File)
+                plugin.chance.unshuffle(session.items, plugin.id_of)
                 plugin.say_words(machine.Vocabulary(session.config, pytest.__version__), session.items)
                 plugin.needs = needs.Needs(session.config)
                 plugin.needs.know(session.items)
@@ -633,8 +635,10 @@ def main():
     import labmesh_events as helpers
     import labmesh_machine as machine
     import labmesh_needs as needs
+    from labmesh_chance import Chance
     from labmesh_compiled import keep_compiled, keep_rewritten
     from labmesh_installed import install
+    from labmesh_listing import Listing
     from labmesh_restart import Restarts
     from labmesh_start import give_way
     from labmesh_times import Stopwatch
@@ -660,11 +664,12 @@ def main():
     args += paths + given  # in this order: an option such as --cov would take a path for its value
     code, failed_by, part, watch = 0, "", False, Stopwatch(helpers.clock)
     if paths:
-        plugin = Plugin(pytest, helpers, plan, events, watch)
+        plugin = Plugin(pytest, helpers, plan, events, watch, Chance(plan.get("hash_seed", "")))
         own, sys.argv[:] = sys.argv[:], as_typed(paths, given)
         access = os.access  # tests may leave mocks behind
+        plugins = [plugin, plugin.chance, hooks(pytest, plugin, needs, cover, machine), Listing(), Restarts(own, args)]
         try:
-            code = int(pytest.main(args, plugins=[plugin, hooks(pytest, plugin, needs, cover, machine), Restarts(own, args)]))
+            code = int(pytest.main(args, plugins=plugins))
         except Exception as e:  # as for a file that is found open at the end, under -W error: its traceback is too long to be kept
             why = "%s: %s" % (type(e).__name__, first_line(str(e)))
             if not plugin.status.misses_passes(e):

@@ -13,6 +13,7 @@ import labmesh_modules  # noqa: F401  # it notes the path before that changes
 from labmesh_compiled import keep_compiled
 from labmesh_exit import leave, note_threads
 from labmesh_installed import install
+from labmesh_listing import Listing
 
 sys.path.remove(HERE)
 if __name__ == "__main__":  # a child that is spawned has the path of its parent
@@ -201,6 +202,7 @@ def main():
     sys.argv[:] = [os.path.basename(sys.executable) + " -m unittest", *plan.get("args", ())]  # as unittest leaves it
     share, every, tests = plan.get("share"), [], []
     claims = helpers.Claims(plan, events, lambda entry: entry.name)
+    listing = Listing()
     if plan.get("collect") or share:
         events.write("modules", modules=machine.modules(helpers.here))
         for entry in collect(plan, events, opts):
@@ -216,6 +218,7 @@ def main():
             every[at].name = name
         want = set(plan["cases"])
         tests = [entry for entry in every if entry.name in want]
+    listing.stop()
     if share:
         claims.know(every)
         helpers.list_all(plan, events, [entry.name for entry in every])

@@ -1,0 +1,59 @@
+"""Has the interpreters of a suite agree where tests are shuffled."""
+from typing import TYPE_CHECKING, Callable
+
+from labmesh_events import kin_of, unsteady
+
+if TYPE_CHECKING:
+    from pytest import Config, Item
+
+
+class Chance:
+    """A plugin of pytest. The seed is the same for a whole run of a suite, and "" for a chunk of none."""
+
+    def __init__(self, seed: str) -> None:
+        self._seed = seed
+        self._collected: list[Item] = []
+
+    def pytest_cmdline_main(self, config: "Config") -> None:
+        """Gives pytest-randomly and pytest-random-order one seed, as pytest-xdist does, unless they were given one."""
+        if self._seed and getattr(config.option, "randomly_seed", None) in ("default", "last"):  # the cache with the last one is not here
+            config.option.randomly_seed = int(self._seed)
+        if self._seed and str(getattr(config.option, "random_order_seed", None)).startswith("default:"):
+            config.option.random_order_seed = "default:" + self._seed
+
+    def pytest_itemcollected(self, item: "Item") -> None:
+        self._collected.append(item)
+
+    def unshuffle(self, items: "list[Item]", name: "Callable[[Item], str]") -> None:
+        """Puts tests back in their order among themselves that others find by their place in a function. Else one might run for
+        another, and that one never."""
+        collected, self._collected = self._collected, []
+        if items == collected:
+            return
+        kin: dict[str, list[int]] = {}
+        for at, item in enumerate(items):
+            kin.setdefault(kin_of(name(item)), []).append(at)
+        by_place = [places for places in kin.values() if len(places) > 1 and any(unsteady(name(items[at])) for at in places)]
+        rank = {item: at for at, item in enumerate(by_fixtures(collected) if by_place else ())}
+        for places in by_place:
+            for at, item in zip(places, sorted((items[at] for at in places), key=lambda item: rank.get(item, len(rank)))):
+                items[at] = item
+
+    def note(self, config: "Config") -> str:
+        """What a failure ends in that may come from the order, or from the seed."""
+        option = vars(config.option)
+        if isinstance(option.get("randomly_seed"), int):
+            return "\n--- pytest had --randomly-seed=%d ---" % option["randomly_seed"]
+        if option.get("random_order_enabled") and "random_order_seed" in option:
+            return "\n--- pytest had --random-order-seed=%s ---" % option["random_order_seed"].replace("default:", "")
+        return ""
+
+
+def by_fixtures(items: "list[Item]") -> "list[Item]":
+    """Tests in pytest's own order, in which shared fixtures with parameters are set up least often."""
+    try:
+        from _pytest.fixtures import reorder_items
+
+        return list(reorder_items(items))
+    except Exception:  # it is pytest's own
+        return items
