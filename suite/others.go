@@ -26,6 +26,9 @@ type lists struct {
 	q      *Queue
 	all    listers
 	tested map[string]bool // files that have cases somewhere, and the directories above them
+
+	longest  map[series]longest
+	reserved map[*item]bool // numbered cases that may be others on the workers that are said to lack them
 }
 
 // Listed takes what a worker has collected, beginning with the list that the queue was made of. What is new is added, for those to
@@ -39,6 +42,7 @@ func (q *Queue) Listed(l List) {
 	q.lists.all |= w.self
 	compare(q.workers)
 	q.lists.merge(w, q.lists.wanted(l.Cases), before)
+	q.lists.reserve(w, l.Cases)
 	if q.opts.Together != "" {
 		q.backlog.keepTogether(q.lists.all)
 	}

@@ -48,7 +48,7 @@ func New(cases []Case, opts Options) *Queue {
 		times: estimate.NewTimes(usual), start: estimate.Start{Seconds: opts.Start},
 	}
 	q.verdicts = verdicts{opts: &q.opts, byWork: make(map[estimate.Work]*item, len(cases)), called: map[report]string{}, down: map[string]bool{}, subtests: subtests{}}
-	q.lists, q.skips = lists{q: q, tested: map[string]bool{}}, skips{q: q}
+	q.lists, q.skips = lists{q: q, tested: map[string]bool{}, longest: map[series]longest{}, reserved: map[*item]bool{}}, skips{q: q}
 	q.backlog = backlog{together: opts.Together, named: map[string]int{}, chains: map[string][]*item{}}
 	for _, c := range cases {
 		if q.verdicts.byWork[c.work()] != nil {
@@ -233,7 +233,7 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 	}
 	it := q.verdicts.of(c, src, &tc)
 	run := runOf(tc, src)
-	if c.worker.misses(it) && notRun(tc.Verdict) {
+	if q.lists.void(it, c.worker, tc.Verdict) {
 		return
 	}
 	if it.Case.Skipped != "" || c.Try > 1 && c.items[0].Case.Whole && q.verdicts.ranAlong(it, run) {

@@ -48,9 +48,10 @@ func (s *skips) offer() {
 		switch {
 		case it.Verdict == "" && it.hoped != 0:
 			it.hoped |= s.hope(it)
-		case it.at != settled && it.at != retrying || it.strange || it.Case.Skipped != "" || it.Verdict == labmesh.TestPassed:
-		case len(it.Runs) == 1 && notRun(it.Verdict) && s.q.meet(it.Last().Worker).misses(it):
+		case it.at != settled && it.at != retrying || it.strange || it.Case.Skipped != "":
+		case len(it.Runs) == 1 && s.q.lists.void(it, s.q.meet(it.Last().Worker), it.Verdict):
 			s.reopen(it)
+		case it.Verdict == labmesh.TestPassed:
 		case it.flaky < s.q.Counts().Flaky && it.Verdict == labmesh.TestSkipped && dependent(it.Last()):
 			it.flaky = s.q.Counts().Flaky
 			s.reopen(it)

@@ -66,6 +66,13 @@ func (o *others) noteErrors() {
 	}
 }
 
+// noteUneven says that numbered tests were left to some workers.
+func (o *others) noteUneven() {
+	if id, by := suite.Uneven(o.lists); id != "" {
+		o.link.cfg.Note("labmesh: %s and the like ran where they have most numbers, as on %s: elsewhere a number may mean another parameter. With ids= all workers share them", id, o.fleet.host(by))
+	}
+}
+
 // noteMissed says which workers went away before they ran what others skip.
 func (o *others) noteMissed(results []suite.Result) {
 	missed := map[labmesh.WorkerID]int{}

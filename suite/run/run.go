@@ -109,6 +109,7 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 		err = l.addSummaryError(rep)
 	}
 	r.others.noteErrors()
+	r.others.noteUneven()
 	r.others.noteMissed(rep.Results)
 	r.others.noteLeft(rep.Results)
 	r.others.notePythons(rep.Results)

@@ -1,0 +1,107 @@
+package suite
+
+import (
+	"iter"
+	"strings"
+
+	"github.com/labmesh/labmesh"
+)
+
+// pytest numbers the parameters that have no name: device0, device1. Where one worker has more of them than another, a number need not
+// mean the same on both: device0 may be the GPU of the one, and the processor of the other. So such cases run where there are most.
+
+// series is the numbered values of one parameter of a function.
+type series struct{ file, name, stem string }
+
+// numbersOf are the series that a case may be in, each with its number there.
+func numbersOf(c *Case) iter.Seq2[series, string] {
+	return func(yield func(series, string) bool) {
+		for part := range strings.SplitSeq(c.Params, "-") {
+			stem := strings.TrimRight(part, "0123456789")
+			if stem != part && stem != "" && !strings.ContainsAny(stem, ":. /") && !yield(series{c.File, c.Name, stem}, part[len(stem):]) {
+				return
+			}
+		}
+	}
+}
+
+// lengths says how many numbers each series has among some cases. Names such as float16 and float32 are none: they lack the 0.
+func lengths(cases []Case) map[series]int {
+	seen := map[series]map[string]bool{}
+	for i := range cases {
+		for s, number := range numbersOf(&cases[i]) {
+			if seen[s] == nil {
+				seen[s] = map[string]bool{}
+			}
+			seen[s][number] = true
+		}
+	}
+	all := map[series]int{}
+	for s, numbers := range seen {
+		if numbers["0"] {
+			all[s] = len(numbers)
+		}
+	}
+	return all
+}
+
+// longest is who has most of a series.
+type longest struct {
+	length    int
+	by, fewer listers
+}
+
+// reserve leaves numbered cases to the workers that have most of their series, now that one more has said which it has.
+func (ls *lists) reserve(w *worker, cases []Case) {
+	uneven := false
+	for s, n := range lengths(cases) {
+		l := ls.longest[s]
+		switch {
+		case n > l.length:
+			l = longest{n, w.self, l.fewer | l.by}
+		case n == l.length:
+			l.by |= w.self
+		default:
+			l.fewer |= w.self
+		}
+		ls.longest[s], uneven = l, uneven || l.fewer != 0
+	}
+	if !uneven {
+		return
+	}
+	for _, it := range ls.q.verdicts.items {
+		for s := range numbersOf(&it.Case) {
+			if l := ls.longest[s]; l.fewer != 0 && !it.strange && l.by&^it.lacks != 0 {
+				it.lacks, ls.reserved[it] = it.lacks|l.fewer, true
+			}
+		}
+	}
+}
+
+// void reports whether a verdict says nothing of a case, since its worker lacks it. A failure of another by its name counts.
+func (ls *lists) void(it *item, by *worker, v labmesh.TestVerdict) bool {
+	return by.misses(it) && (notRun(v) || ls.reserved[it] && !v.Bad())
+}
+
+// Uneven is the first case whose series is longer in one list than in another, and who has the longer; "" where there is none.
+func Uneven(lists []List) (id string, by labmesh.WorkerID) {
+	if len(lists) < 2 {
+		return "", ""
+	}
+	all := make([]map[series]int, len(lists))
+	for i := range lists {
+		all[i] = lengths(lists[i].Cases)
+	}
+	for i, l := range lists {
+		for at := range l.Cases {
+			for s := range numbersOf(&l.Cases[at]) {
+				for _, other := range all {
+					if 0 < other[s] && other[s] < all[i][s] {
+						return l.Cases[at].ID, l.By
+					}
+				}
+			}
+		}
+	}
+	return "", ""
+}
