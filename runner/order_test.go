@@ -90,3 +90,18 @@ func TestPluginsThatShuffleHaveOneSeed(t *testing.T) {
 		c.want(t, "test_a.py::test_a", labmesh.TestFailed, fmt.Sprintf("--randomly-seed=%d ", seed))
 	}
 }
+
+// TestASetOfParametersHasOneOrder, though paths and addresses are others in each interpreter.
+func TestASetOfParametersHasOneOrder(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	c := runChunk(t, map[string]string{"test_a.py": `import pathlib, pytest
+class Thing:
+    def __init__(self, name): self.name = name
+@pytest.mark.parametrize("p", {pathlib.Path(name).resolve() for name in "84269173"} | {Thing("0"), Thing("5")})
+def test_p(p, request): assert request.node.name == "test_p[p%d]" % "0512346789".index(p.name)
+`}, suite.Config{Framework: suite.Pytest, Share: &suite.Share{Parts: 1}})
+	if c.result.Passed != 10 {
+		t.Error(c.verdicts())
+	}
+}

@@ -10,14 +10,19 @@ import (
 // pytest numbers the parameters that have no name: device0, device1. Where one worker has more of them than another, a number need not
 // mean the same on both: device0 may be the GPU of the one, and the processor of the other. So such cases run where there are most.
 
-// series is the numbered values of one parameter of a function.
+// series is the numbered values of one parameter of a function, or the numbered copies of one.
 type series struct{ file, name, stem string }
 
 // numbersOf are the series that a case may be in, each with its number there.
 func numbersOf(c *Case) iter.Seq2[series, string] {
+	const digits = "0123456789"
 	return func(yield func(series, string) bool) {
+		stem := strings.TrimRight(c.Name, digits) // as parameterized and absl number them
+		if stem != c.Name && strings.HasSuffix(c.File, ".py") && !yield(series{c.File, stem, ""}, c.Name[len(stem):]) {
+			return
+		}
 		for part := range strings.SplitSeq(c.Params, "-") {
-			stem := strings.TrimRight(part, "0123456789")
+			stem := strings.TrimRight(part, digits)
 			if stem != part && stem != "" && !strings.ContainsAny(stem, ":. /") && !yield(series{c.File, c.Name, stem}, part[len(stem):]) {
 				return
 			}

@@ -69,3 +69,13 @@ func TestNumberedCasesRunWhereThereAreMost(t *testing.T) {
 		}
 	}
 }
+
+func TestNumberedNamesAreUnevenInPython(t *testing.T) {
+	t.Parallel()
+	for file, want := range map[string]string{"f.py": "T::test_0", "./pkg": ""} {
+		cases := []suite.Case{{ID: "T::test_0", File: file, Name: "T::test_0"}, {ID: "T::test_1", File: file, Name: "T::test_1"}}
+		if id, _ := suite.Uneven([]suite.List{{Cases: cases[:1]}, {Cases: cases}}); id != want {
+			t.Errorf("%s: %q", file, id)
+		}
+	}
+}

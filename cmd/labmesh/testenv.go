@@ -209,7 +209,7 @@ func asHere(a *app, f *testFlags, p *testPlan) error {
 			value = goWritten(a, name)
 			passed += "=" + value
 		}
-		if value == "" || given(name) {
+		if value == "" || given(name) || name == "PYTHONHASHSEED" && value == "random" { // it is, and one for all interpreters
 			continue
 		}
 		switch {

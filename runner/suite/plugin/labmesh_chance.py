@@ -1,10 +1,14 @@
-"""Has the interpreters of a suite agree where tests are shuffled."""
+"""Has the interpreters of a suite agree where chance orders its tests."""
+import contextlib
+import re
 from typing import TYPE_CHECKING, Callable
 
 from labmesh_events import kin_of, unsteady
 
 if TYPE_CHECKING:
-    from pytest import Config, Item
+    from pytest import Config, Item, Metafunc
+
+ADDRESS = re.compile(r" at 0x[0-9a-f]+")
 
 
 class Chance:
@@ -20,6 +24,14 @@ class Chance:
             config.option.randomly_seed = int(self._seed)
         if self._seed and str(getattr(config.option, "random_order_seed", None)).startswith("default:"):
             config.option.random_order_seed = "default:" + self._seed
+
+    def pytest_generate_tests(self, metafunc: "Metafunc") -> None:
+        """Sorts a set of parameters that pytest numbers. Its order follows from addresses, or from the path of the copy."""
+        for mark in metafunc.definition.iter_markers("parametrize"):
+            values = mark.args[1] if len(mark.args) == 2 else None
+            if isinstance(values, (set, frozenset)) and "ids" not in mark.kwargs and not all(isinstance(v, (str, bytes, int, float)) for v in values):
+                with contextlib.suppress(Exception):  # of a repr
+                    object.__setattr__(mark, "args", (mark.args[0], sorted(values, key=looks)))
 
     def pytest_itemcollected(self, item: "Item") -> None:
         self._collected.append(item)
@@ -47,6 +59,11 @@ class Chance:
         if option.get("random_order_enabled") and "random_order_seed" in option:
             return "\n--- pytest had --random-order-seed=%s ---" % option["random_order_seed"].replace("default:", "")
         return ""
+
+
+def looks(value: object) -> str:
+    """What tells a value from others, in each interpreter alike."""
+    return ADDRESS.sub("", repr((value, getattr(value, "__dict__", None) if type(value).__repr__ is object.__repr__ else None)))
 
 
 def by_fixtures(items: "list[Item]") -> "list[Item]":
