@@ -32,6 +32,10 @@ def test_gpu(): pass
 def test_cpu(): pass
 @pytest.mark.skipif("os._exit(1)")
 def test_later(): pass
+@pytest.mark.xfail(True, reason="no GPU")
+def test_wrong(): pass
+@pytest.mark.xfail(condition=False, reason="no CPU")
+def test_right(): pass
 `}
 	for f, want := range map[suite.Framework][]string{suite.Pytest: {"A::test_gpu", "B::test_gpu", "test_gpu"}, suite.Unittest: {"A::test_gpu", "B::test_gpu"}} {
 		c := runChunk(t, tree, suite.Config{Framework: f, Collect: true})
@@ -39,6 +43,9 @@ def test_later(): pass
 		for _, one := range c.collected {
 			if one.Marked {
 				marked = append(marked, one.Name)
+			}
+			if one.Excused != (one.Name == "test_wrong") {
+				t.Errorf("%s is excused: %v", one.Name, one.Excused)
 			}
 		}
 		var first struct{ Has, Imported []string }

@@ -28,6 +28,8 @@ type Case struct {
 	Skipped string
 	// Marked says that a mark skips it on the worker that collected it.
 	Marked bool `json:"-"`
+	// Excused says that a mark expects it to fail there.
+	Excused bool `json:"-"`
 	// Leaves says that it seems to leave state behind, on which later cases of its file may rely.
 	Leaves bool
 	// Chained says that cases of its file seem to read what earlier ones have left. Such a file is not parted.

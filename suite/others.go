@@ -91,6 +91,9 @@ func (ls *lists) merge(w *worker, cases []Case, before listers) {
 		if it.lacks &^= w.self; c.Marked {
 			it.marks |= w.self
 		}
+		if c.Excused && !c.Chained && ls.q.opts.Together == "" {
+			it.excused |= w.self
+		}
 		if !added[it] {
 			last = it
 		}

@@ -70,3 +70,22 @@ func TestQuickCasesThatOthersDoNotFindGoInOneChunk(t *testing.T) {
 		t.Errorf("%+v", orders)
 	}
 }
+
+// TestACaseRunsWhereItIsNotExpectedToFail, unless it is skipped there, or is so everywhere.
+func TestACaseRunsWhereItIsNotExpectedToFail(t *testing.T) {
+	t.Parallel()
+	for there, again := range map[suite.Case]bool{{}: true, {Excused: true}: false, {Marked: true}: false} {
+		lists := []suite.List{{By: "cpu", Cases: casesOf("a")}, {By: "gpu", Cases: casesOf("a")}}
+		lists[0].Cases[0].Excused, lists[1].Cases[0].Excused, lists[1].Cases[0].Marked = true, there.Excused, there.Marked
+		q := suite.New(lists[0].Cases, suite.Options{Divisible: true})
+		q.SetWorkers([]suite.Worker{{ID: "cpu", Slots: 1, Speed: 1}, {ID: "gpu", Slots: 1, Speed: 1}})
+		first, src := q.Opened("cpu", suite.Share{Parts: 1}, start), suite.Source{Task: "t", Attempt: 1, Worker: "cpu"}
+		q.Recorded(first.ID, src, 0, []labmesh.TestCase{record("a", labmesh.TestXFailed)}, start)
+		q.Ended(first.ID, src, suite.End{Started: true, OK: true}, start)
+		q.Listed(lists[0])
+		q.Listed(lists[1])
+		if orders := q.Next(start); q.Done() == again || again && orders[0].Start.Worker != "gpu" {
+			t.Errorf("%+v: %+v", there, orders)
+		}
+	}
+}

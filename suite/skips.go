@@ -52,6 +52,8 @@ func (s *skips) offer() {
 		case len(it.Runs) == 1 && s.q.lists.void(it, s.q.meet(it.Last().Worker), it.Verdict):
 			s.reopen(it)
 		case it.Verdict == labmesh.TestPassed:
+		case len(it.Runs) == 1 && (it.Verdict == labmesh.TestXFailed || it.Verdict == labmesh.TestXPassed) && s.q.meet(it.Last().Worker).excuses(it):
+			s.reopen(it)
 		case it.flaky < s.q.Counts().Flaky && it.Verdict == labmesh.TestSkipped && dependent(it.Last()):
 			it.flaky = s.q.Counts().Flaky
 			s.reopen(it)

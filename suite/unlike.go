@@ -44,11 +44,12 @@ func (m *machine) platform() string {
 
 // where is what is known of the workers for one case.
 type where struct {
-	lacks listers // do not have it
-	marks listers // have it with a mark that skips it
-	hoped listers // may run it, after others did not
-	tried listers // have skipped it, or lacked something for it, or had no time
-	lost  listers // were lost while it was next
+	lacks   listers // do not have it
+	marks   listers // have it with a mark that skips it
+	excused listers // have it with a mark that expects it to fail
+	hoped   listers // may run it, after others did not
+	tried   listers // have skipped it, or lacked something for it, or had no time
+	lost    listers // were lost while it was next
 }
 
 // can reports whether a case is for a worker: no other that is there would do better.
@@ -60,6 +61,9 @@ func (m *machine) can(it *item) bool {
 	if able&^it.marks != 0 {
 		able &^= it.marks
 	}
+	if able&^it.excused != 0 {
+		able &^= it.excused
+	}
 	return able == 0 || m.like == 0 || able&m.like != 0
 }
 
@@ -67,6 +71,9 @@ func (m *machine) cannot(it *item) bool { return !m.can(it) }
 
 // misses reports whether a worker does not have a case that another has: what it says of that is no verdict.
 func (m *machine) misses(it *item) bool { return it.lacks&m.self != 0 && m.cannot(it) }
+
+// excuses reports whether a worker expects a case to fail that another does not.
+func (m *machine) excuses(it *item) bool { return it.excused&m.self != 0 && m.cannot(it) }
 
 // beyond reports whether some traits have one that others lack.
 func beyond(traits, others []string) bool {

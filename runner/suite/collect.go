@@ -46,6 +46,7 @@ type collected struct {
 	Single  bool   `json:"single,omitempty"`  // its package seems to use what a machine has once
 	Tie     int    `json:"tie,omitempty"`     // the same for files that have tests of one xdist_group
 	Marked  bool   `json:"marked,omitempty"`  // a mark skips it here
+	Excused bool   `json:"excused,omitempty"` // a mark expects it to fail here
 	has
 }
 
@@ -74,7 +75,7 @@ func (f *found) cases(ids []string) []collected {
 	list := make([]collected, 0, len(ids))
 	for _, id := range ids {
 		file, name, params := parts(id)
-		list = append(list, collected{ID: id, File: file, Name: name, Params: params, Marked: f.marked[id], Tie: f.ties[file]})
+		list = append(list, collected{ID: id, File: file, Name: name, Params: params, Marked: f.marked[id], Excused: f.excused[id], Tie: f.ties[file]})
 	}
 	return list
 }
@@ -108,7 +109,7 @@ func (f *found) selfSkipped(c *chunk) (list []collected) {
 // list reads what the interpreter of a share has found in the whole suite, as keepCollected leaves it.
 func (s *session) list() worker.Collected {
 	others := slices.Concat(s.found.selfSkipped(s.c.chunk), s.found.errors(s.c.chunk))
-	f := found{ties: maps.Clone(s.found.ties), marked: maps.Clone(s.found.marked), modules: s.found.modules, python: s.found.python, imported: s.found.imported, unrun: s.found.unrun} // it is asked while the session goes on
+	f := found{ties: maps.Clone(s.found.ties), marked: maps.Clone(s.found.marked), excused: maps.Clone(s.found.excused), modules: s.found.modules, python: s.found.python, imported: s.found.imported, unrun: s.found.unrun} // it is asked while the session goes on
 	return func() ([]byte, error) {
 		ids, err := s.c.readListed()
 		if err != nil {

@@ -41,6 +41,7 @@ const (
 	kindItem        = "item"        // collected
 	kindTied        = "tied"        // files have tests of one xdist_group
 	kindMarked      = "marked"      // a mark skips a test here
+	kindExcused     = "excused"     // a mark expects it to fail here
 	kindUnrun       = "unrun"       // pytest would run it, and unittest does not
 	kindPython      = "python"      // its minor version
 	kindModules     = "modules"     // that are installed, and later what pytest knows
@@ -123,6 +124,7 @@ type found struct {
 	skipped   map[string]string // by file: why it skipped itself
 	missing   []string          // cases that were asked for and are not there
 	marked    map[string]bool   // tests that a mark skips
+	excused   map[string]bool   // and those that one expects to fail
 	ties      map[string]int    // by file: the same number for those that are tied
 	modules   []string
 	python    string // its version, among the names of what the machine has
@@ -135,7 +137,7 @@ type found struct {
 }
 
 func newSession(c *pyChunk, cases []string) *session {
-	s := &session{c: c, cases: make(map[string]bool, len(cases)), found: found{ties: map[string]int{}, marked: map[string]bool{}, broken: map[string]string{}, skipped: map[string]string{}}, seen: c.printed(), bad: c.badCases()}
+	s := &session{c: c, cases: make(map[string]bool, len(cases)), found: found{ties: map[string]int{}, marked: map[string]bool{}, excused: map[string]bool{}, broken: map[string]string{}, skipped: map[string]string{}}, seen: c.printed(), bad: c.badCases()}
 	for _, id := range cases {
 		if s.cases[id] = true; c.ended[id] {
 			s.ended++ // it runs again for a port: how the interpreter ends still counts
@@ -187,6 +189,8 @@ func (s *session) line(line []byte) {
 		s.found.importing, s.found.imported = e.ID, append(s.found.imported, e.ID)
 	case kindMarked:
 		s.found.marked[e.ID] = true
+	case kindExcused:
+		s.found.excused[e.ID] = true
 	case kindUnrun:
 		s.found.unrun = append(s.found.unrun, e.ID)
 	case kindPython:

@@ -50,6 +50,7 @@ type collected struct {
 	Single  bool   `json:"single"`
 	Tie     int    `json:"tie"`
 	Marked  bool   `json:"marked"`
+	Excused bool   `json:"excused"`
 
 	Has      []string `json:"has"`
 	Imported []string `json:"imported"`
@@ -277,7 +278,7 @@ func readCollected(body io.Reader) (list suite.List, err error) {
 			return suite.List{}, fmt.Errorf("there are more than %d tests: give fewer paths", casesMax)
 		default:
 			list.Cases = append(list.Cases, suite.Case{
-				ID: c.ID, File: c.File, Name: c.Name, Params: c.Params, Skipped: c.Skipped, Marked: c.Marked,
+				ID: c.ID, File: c.File, Name: c.Name, Params: c.Params, Skipped: c.Skipped, Marked: c.Marked, Excused: c.Excused,
 				Leaves: c.Leaves, Chained: c.Chained, Joins: c.Joins, Races: c.Races, Quick: c.Quick, Checked: c.Checked, Single: c.Single, Tie: c.Tie,
 			})
 		}

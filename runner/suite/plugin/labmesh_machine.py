@@ -37,6 +37,15 @@ def marked(item: "Item") -> bool:
     return type(item).__name__ == "TestCaseFunction" and decorated(getattr(item, "cls", None), item.name)
 
 
+def excused(item: "Item") -> bool:
+    """Whether a mark expects a test to fail, as far as that is evaluated."""
+    for mark in item.iter_markers("xfail"):
+        conditions = (mark.kwargs["condition"],) if "condition" in mark.kwargs else mark.args
+        if not conditions or any(one is True for one in conditions):
+            return True
+    return False
+
+
 class Vocabulary:
     """What pytest knows here, by its plugins and its version. suite/lacks.go reads these words."""
 

@@ -483,6 +483,8 @@ def hooks(pytest, plugin, needs, cover, machine):
                 plugin.needs.know(session.items)
                 for item in filter(machine.marked, session.items if plugin.want is None else ()):
                     plugin.events.write("marked", id=plugin.id_of(item))
+                for item in filter(machine.excused, session.items if plugin.want is None else ()):
+                    plugin.events.write("excused", id=plugin.id_of(item))
                 for files in needs.tied(session.items, plugin.id_of):
                     plugin.events.write("tied", more=sorted(files))
                 plugin.choose(session.items)
