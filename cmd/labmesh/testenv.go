@@ -110,9 +110,10 @@ func nameThere(task *labmesh.Spec, root string) {
 	}
 }
 
-// orderThere has Python list the directories of a suite as it does here, unless --env says otherwise.
+// orderThere has Python list the directories of a suite as it does here, unless --env says otherwise. The parts of a suite come
+// from other checkouts, each with an order of its own: they go by name.
 func orderThere(cfg *suiterun.Config, uses *detect.Uses, root string) {
-	if cfg.Framework != suiterun.Pytest && cfg.Framework != suiterun.Unittest {
+	if cfg.Framework != suiterun.Pytest && cfg.Framework != suiterun.Unittest || cfg.Shards.Part > 0 {
 		return
 	}
 	if order := uses.Order(root); order != "" {

@@ -184,3 +184,16 @@ func TestASuiteTakesTheEnvironmentOfTheFirstPython(t *testing.T) {
 		}
 	}
 }
+
+func TestTheOrderOfFilesGoesWithAWholeSuiteAlone(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	must.Do(t, os.WriteFile(filepath.Join(root, "test_a.py"), nil, 0o600))
+	for part, digits := range []int{6, 0} {
+		var cfg suiterun.Config
+		cfg.Framework, cfg.Shards.Part = suiterun.Pytest, part
+		if orderThere(&cfg, &detect.Uses{Lists: []string{"test_a.py"}}, root); len(cfg.Task.Env[testOrder]) != digits {
+			t.Errorf("part %d: %v", part, cfg.Task.Env)
+		}
+	}
+}
