@@ -39,6 +39,7 @@ type pyFunction struct {
 // pyFile is what a Python file defines.
 type pyFile struct {
 	functions []*pyFunction
+	outer     []string               // the lines outside of them
 	helpers   map[string]*pyFunction // those that are no tests; nil where several have the name
 	lasts     map[string]bool        // variables that outlive a test: NAME, and .NAME of a class
 	shared    map[string]bool        // those of them that are fixtures
@@ -52,13 +53,13 @@ func chainedFiles(root string, list []collected) []collected {
 		return list
 	}
 	defer dir.Close()
-	chained, shared := map[string]bool{}, map[string][]string{}
+	chained, shared, numbered := map[string]bool{}, map[string][]string{}, numberedFiles(list)
 	across := pyAcross{root: dir, leads: map[string]string{}, places: map[string]string{}}
 	for _, one := range list {
 		if _, known := chained[one.File]; !known && strings.HasSuffix(one.File, ".py") {
 			text := pySource(dir, one.File)
 			file := readPython(text, fixturesIn(dir, path.Dir(one.File), shared))
-			chained[one.File] = file.chained(text)
+			chained[one.File] = file.chained(text) || numbered[one.File] && file.byChance()
 			across.add(one.File, text, file)
 		}
 	}
@@ -169,8 +170,11 @@ func readPython(text string, fixtures []string) *pyFile {
 			}
 			continue
 		}
-		open = nil
-		switch word, rest := firstWord(strings.TrimPrefix(line, "async ")); {
+		word, rest := firstWord(strings.TrimPrefix(line, "async "))
+		if open = nil; word != "def" {
+			file.outer = append(file.outer, line)
+		}
+		switch {
 		case word == "def":
 			name, _ := firstWord(rest)
 			signature, body, _ := strings.Cut(rest, "): ")
