@@ -5,6 +5,7 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/estimate"
@@ -16,9 +17,17 @@ import (
 // parameter 1 is 11 before pytest 8, and 1_1 since.
 var chance = regexp.MustCompile(`[0-9a-f]*[0-9][0-9a-f]*(_[0-9]+\b)?|\b[0-9a-f]{4,}\b`)
 
+// chanceOrWord also has the words that end in a short number, such as float16 or sm_80. Machines differ in these, and not by chance.
+var chanceOrWord = regexp.MustCompile(`\b[a-zA-Z_]*[g-zG-Z][a-zA-Z_]*[0-9]{1,3}\b|` + chance.String())
+
 // alias is a case without what chance may have put into its name.
 func alias(c *Case) string {
-	return c.File + "::" + chance.ReplaceAllString(c.Name+"["+c.Params+"]", "#")
+	return c.File + "::" + chanceOrWord.ReplaceAllStringFunc(c.Name+"["+c.Params+"]", func(found string) string {
+		if strings.Trim(found, "0123456789abcdef_") != "" {
+			return found
+		}
+		return "#"
+	})
 }
 
 // lists merges what workers have collected into a queue.

@@ -21,6 +21,8 @@ func TestWhatTheFirstChunkCallsOtherwiseRunsOnce(t *testing.T) {
 		"chance":                      {"home", []string{"qz"}, []string{"wy"}, 1, 2},
 		"the time on another machine": {"other", []string{"12:01"}, []string{"12:02"}, 1, 2},
 		"another device":              {"other", []string{"cuda"}, []string{"mps"}, 2, 1},
+		"another type":                {"other", []string{"a-float16"}, []string{"a-float64"}, 2, 1},
+		"a process":                   {"other", []string{"pid4711"}, []string{"pid8150"}, 1, 2},
 		"not as many":                 {"home", []string{"1", "2"}, []string{"3"}, 3, 1},
 	} {
 		var cases []suite.Case

@@ -10,15 +10,15 @@ import (
 // one that runs them all runs each once. So such a file counts as a chain.
 
 var (
-	pyChance = regexp.MustCompile(`shuffle\(|\b(list|tuple)\((frozen)?set\(|\blist\(\{[^:]*\}\)|params=((frozen)?set\(|\{)| in set\(`)
+	pyChance = regexp.MustCompile(`shuffle\(|\b(list|tuple|enumerate)\((frozen)?set\(|\blist\(\{[^:]*\}\)|params=((frozen)?set\(|\{)| in set\(`)
 	pyFirst  = regexp.MustCompile(`[a-zA-Z_]0(-|$)`) // among the parameters of an id
 )
 
-// numberedFiles are those with tests whose parameters seem numbered.
+// numberedFiles are those with tests that seem numbered.
 func numberedFiles(list []collected) map[string]bool {
 	files := map[string]bool{}
 	for _, one := range list {
-		if !files[one.File] && strings.Contains(one.Params, "0") && pyFirst.MatchString(one.Params) {
+		if !files[one.File] && (strings.HasSuffix(one.Name, "_0") || strings.Contains(one.Params, "0") && pyFirst.MatchString(one.Params)) {
 			files[one.File] = true
 		}
 	}

@@ -22,9 +22,9 @@ func TestNumberedTestsThatChanceOrdersStayTogether(t *testing.T) {
 	} {
 		root := t.TempDir()
 		must.Do(t, os.WriteFile(filepath.Join(root, "test_a.py"), []byte(text+"\ndef test_a(p): pass\n"), 0o600))
-		for params, numbered := range map[string]bool{"x-p0": true, "10-cuda:0-1.0": false} {
-			if got := chainedFiles(root, []collected{{File: "test_a.py", Name: "test_a", Params: params}})[0].Chained; got != (want && numbered) {
-				t.Errorf("%s\nwith %s is a chain: %v", text, params, got)
+		for id, numbered := range map[[2]string]bool{{"test_a", "x-p0"}: true, {"T::test_a_0"}: true, {"test_a", "10-cuda:0-1.0"}: false} {
+			if got := chainedFiles(root, []collected{{File: "test_a.py", Name: id[0], Params: id[1]}})[0].Chained; got != (want && numbered) {
+				t.Errorf("%s\nwith %s is a chain: %v", text, id, got)
 			}
 		}
 	}
