@@ -236,3 +236,11 @@ func TestAModuleThatDoesNotCompileHasNoFramesOfTheLoader(t *testing.T) {
 		}
 	}
 }
+
+func TestAFileThatUnittestCannotImportHasItsOwnFramesAlone(t *testing.T) {
+	t.Parallel()
+	got := runChunk(t, map[string]string{"test_a.py": "import lib\n", "lib.py": "import os\nos.listdir('none')\n"}, suite.Config{Framework: suite.Unittest, Collect: true})
+	if said := got.collected[0].Error; strings.Count(said, "  File ") != 2 || !strings.Contains(said, "os.listdir('none')") || !strings.Contains(said, "FileNotFoundError") {
+		t.Error(said)
+	}
+}

@@ -30,9 +30,9 @@ class Case(unittest.TestCase):
     def test_else(self):
         self.assertEqual(WAS[0], inspect.isbuiltin(posix.listdir))
         self.assertTrue(WAS[1])
-        self.assertIs(os.listdir, posix.listdir)
-        self.assertEqual(pickle.loads(pickle.dumps(copy.deepcopy(listdir)))("data"), posix.listdir("data"))
-        self.assertEqual(listdir("data"), posix.listdir("data"))
+        self.assertTrue(os.listdir is listdir is posix.listdir)
+        self.assertEqual(pickle.loads(pickle.dumps(copy.deepcopy(Keeps.ls)))("data"), posix.listdir("data"))
+        self.assertEqual(Keeps.ls("data"), posix.listdir("data"))
         self.assertNotIn("MESH_TEST_ORDER", os.environ)
 `
 

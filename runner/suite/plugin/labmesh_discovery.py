@@ -4,6 +4,7 @@ import copy
 import fnmatch
 import itertools
 import os
+import re
 import sys
 import traceback
 import unittest
@@ -14,6 +15,9 @@ from types import ModuleType
 import labmesh_events as helpers
 from labmesh_modules import is_package, load, module_name
 from labmesh_unrun import unrun
+
+# In the traceback of an import: it says nothing of the suite.
+OWN_FRAME = re.compile(r'^  File "(.*frozen importlib.*|<labmesh_hook>|.*/importlib/__init__.py|%s/.*)", line .*\n(    .*\n)*' % re.escape(os.path.dirname(__file__)), re.MULTILINE)
 
 
 def place(path):
@@ -164,7 +168,7 @@ def collect(plan, events, opts):
                     if module is None and isinstance(e, unittest.SkipTest):  # from the __init__ of a test it ends unittest
                         helpers.say_skipped(events, plan.get("share"), file, str(e))
                     else:
-                        events.write("error", id=file, text=helpers.clip(traceback.format_exc()))
+                        events.write("error", id=file, text=helpers.clip(OWN_FRAME.sub("", traceback.format_exc())))
             for test, name, suites in files[file].pop(path, ()):
                 if id(test) in taken:  # each run of it has a verdict
                     test = copy.copy(test)

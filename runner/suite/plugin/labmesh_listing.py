@@ -57,6 +57,9 @@ class Lister:
     def __class__(self) -> type:  # pyfakefs looks for such functions in modules
         return type(self.plain)
 
+    def __repr__(self) -> str:
+        return repr(self.plain)
+
     def __eq__(self, other: object) -> bool:  # os.supports_fd has it
         return other is self or other is self.plain
 
@@ -120,9 +123,10 @@ class Listing:
 
 
 def replace(name: str, old: object, new: "Any") -> None:
-    """Replaces a function of os, unless the suite has."""
-    if getattr(os, name, None) is old:
-        setattr(os, name, new)
+    """Replaces a function in os, and in the modules that took it from there, unless the suite has."""
+    for one in [os] if type(new) is Lister else list(sys.modules.values()):
+        if type(one) is type(os) and vars(one).get(name) is old:  # another kind of module may load at a look
+            setattr(one, name, new)
     for module, keeper in KEEPERS:
         kept = getattr(sys.modules.get(module), keeper, None)
         has = getattr(kept, name, None)
