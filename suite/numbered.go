@@ -57,6 +57,7 @@ type longest struct {
 }
 
 // reserve leaves numbered cases to the workers that have most of their series, now that one more has said which it has.
+// Others keep those that they have, which then run again: so the run that counts is the last in the ledger.
 func (ls *lists) reserve(w *worker, cases []Case) {
 	uneven := false
 	for s, n := range lengths(cases) {
@@ -76,16 +77,23 @@ func (ls *lists) reserve(w *worker, cases []Case) {
 	}
 	for _, it := range ls.q.verdicts.items {
 		for s := range numbersOf(&it.Case) {
-			if l := ls.longest[s]; l.fewer != 0 && !it.strange && l.by&^it.lacks != 0 {
-				it.lacks, ls.reserved[it] = it.lacks|l.fewer, true
+			if l := ls.longest[s]; l.fewer&^it.lacks != 0 && !it.strange && l.by&^it.lacks != 0 {
+				ls.namesakes[it] |= l.fewer &^ it.lacks
+				it.lacks |= l.fewer
 			}
 		}
 	}
 }
 
+// namesake reports whether a worker that is said to lack a case has one of its name.
+func (ls *lists) namesake(it *item, w *worker) bool { return ls.namesakes[it]&w.self != 0 }
+
 // void reports whether a verdict says nothing of a case, since its worker lacks it. A failure of another by its name counts.
 func (ls *lists) void(it *item, by *worker, v labmesh.TestVerdict) bool {
-	return by.misses(it) && (notRun(v) || ls.reserved[it] && !v.Bad())
+	if ls.namesake(it, by) {
+		return by.misses(it) && !v.Bad()
+	}
+	return by.misses(it) && notRun(v)
 }
 
 // Uneven is the first case whose series is longer in one list than in another, and who has the longer; "" where there is none.

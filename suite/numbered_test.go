@@ -29,8 +29,11 @@ func TestNumberedCasesRunWhereThereAreMost(t *testing.T) {
 		"as many":      {[]string{"dtype0-cpu"}, []string{"dtype0-cpu", "dtype0-cuda"}, []string{"dtype0-cuda"}, labmesh.TestPassed},
 		"on one alone": {[]string{"mps-dtype0"}, []string{"cuda-dtype0", "cuda-dtype1"}, []string{"cuda-dtype0", "cuda-dtype1"}, labmesh.TestPassed},
 	} {
-		for _, early := range []bool{true, false} {
-			lists := []suite.List{list("cpu", c.cpu), list("gpu", c.gpu)}
+		for way := range 3 {
+			lists, early := []suite.List{list("cpu", c.cpu), list("gpu", c.gpu)}, way == 0
+			if way == 2 && c.cpu[0] == c.gpu[0] { // the GPU has collected first
+				slices.Reverse(lists)
+			}
 			q := suite.New(lists[0].Cases, suite.Options{Divisible: true})
 			q.SetWorkers([]suite.Worker{{ID: "cpu", Slots: 1, Speed: 1}, {ID: "gpu", Slots: 1, Speed: 1}})
 			first, src := q.Opened("cpu", suite.Share{Parts: 1}, start), suite.Source{Task: "t", Attempt: 1, Worker: "cpu"}
@@ -58,11 +61,9 @@ func TestNumberedCasesRunWhereThereAreMost(t *testing.T) {
 					}
 				}
 			}
-			if slices.Sort(got); c.verdict.Bad() {
-				got = got[len(got)-1:] // the failure stands, whether or not the GPU has run a case of that name too
-			}
+			slices.Sort(got)
 			if n := q.Counts(); !slices.Equal(got, c.want) || !q.Done() || (n.Bad > 0) != c.verdict.Bad() {
-				t.Errorf("%s, run before the lists: %v: the GPU has run %q; %+v", name, early, got, n)
+				t.Errorf("%s, way %d: the GPU has run %q; %+v", name, way, got, n)
 			}
 			if id, by := suite.Uneven(lists); name == "numbered" && (id != "f.py::t[a-device0]" || by != "gpu") || (name == "named" || name == "as many") && id != "" {
 				t.Errorf("%s: uneven is %q on %q", name, id, by)

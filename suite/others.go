@@ -36,8 +36,8 @@ type lists struct {
 	all    listers
 	tested map[string]bool // files that have cases somewhere, and the directories above them
 
-	longest  map[series]longest
-	reserved map[*item]bool // numbered cases that may be others on the workers that are said to lack them
+	longest   map[series]longest
+	namesakes map[*item]listers // that have a case by its number, which may be another
 }
 
 // Listed takes what a worker has collected, beginning with the list that the queue was made of. What is new is added, for those to
@@ -57,7 +57,7 @@ func (q *Queue) Listed(l List) {
 	}
 	for _, id := range q.out.ids() {
 		if c := q.out.chunks[id]; c.Try == 1 {
-			q.backlog.wait(c.giveBack(c.worker.misses)...)
+			q.backlog.wait(c.giveBack(func(it *item) bool { return c.worker.misses(it) && !q.lists.namesake(it, c.worker) })...)
 		}
 	}
 	q.skips.open = slices.Clone(q.verdicts.items)

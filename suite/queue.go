@@ -48,7 +48,7 @@ func New(cases []Case, opts Options) *Queue {
 		times: estimate.NewTimes(usual), start: estimate.Start{Seconds: opts.Start},
 	}
 	q.verdicts = verdicts{opts: &q.opts, byWork: make(map[estimate.Work]*item, len(cases)), called: map[report]string{}, down: map[string]bool{}, subtests: subtests{}}
-	q.lists, q.skips = lists{q: q, tested: map[string]bool{}, longest: map[series]longest{}, reserved: map[*item]bool{}}, skips{q: q}
+	q.lists, q.skips = lists{q: q, tested: map[string]bool{}, longest: map[series]longest{}, namesakes: map[*item]listers{}}, skips{q: q}
 	q.backlog = backlog{together: opts.Together, named: map[string]int{}, chains: map[string][]*item{}}
 	for _, c := range cases {
 		if q.verdicts.byWork[c.work()] != nil {
@@ -233,7 +233,9 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 	}
 	it := q.verdicts.of(c, src, &tc)
 	run := runOf(tc, src)
-	if q.lists.void(it, c.worker, tc.Verdict) {
+	predicted, mine := c.left[it]
+	namesake := mine && q.lists.namesake(it, c.worker)
+	if q.lists.void(it, c.worker, tc.Verdict) && !namesake {
 		return
 	}
 	if it.Case.Skipped != "" || c.Try > 1 && c.items[0].Case.Whole && q.verdicts.ranAlong(it, run) {
@@ -246,7 +248,6 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 	if q.opts.MaxFail > 0 && q.verdicts.lost >= q.opts.MaxFail && tc.Verdict.Bad() {
 		return // it failed elsewhere before there was word that the suite has stopped
 	}
-	predicted, mine := c.left[it]
 	if it.strange && c.blind {
 		c.strange++
 	}
@@ -278,7 +279,7 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 	if q.verdicts.ran(it, run, mine || inChain) && !q.backlog.cuts(it) {
 		q.backlog.retry(it)
 	}
-	if mine && tc.Verdict != labmesh.TestPassed {
+	if mine && (tc.Verdict != labmesh.TestPassed || namesake) {
 		q.skips.open = append(q.skips.open, it)
 	}
 	if mine && it.Flaky {
