@@ -23,7 +23,8 @@ func numbersOf(c *Case) iter.Seq2[series, string] {
 		}
 		for part := range strings.SplitSeq(c.Params, "-") {
 			stem := strings.TrimRight(part, digits)
-			if stem != part && stem != "" && !strings.ContainsAny(stem, ":. /") && !yield(series{c.File, c.Name, stem}, part[len(stem):]) {
+			named := stem == "" || strings.ContainsAny(stem, ":. /") || len(part) > 3 && strings.Trim(part, digits+"abcdef") == "" // as is a part of a UUID
+			if stem != part && !named && !yield(series{c.File, c.Name, stem}, part[len(stem):]) {
 				return
 			}
 		}

@@ -26,6 +26,7 @@ func TestNumberedCasesRunWhereThereAreMost(t *testing.T) {
 		"failed":       {[]string{"device0"}, []string{"device0", "device1"}, []string{"device1"}, labmesh.TestFailed},
 		"named":        {[]string{"float16", "cuda:0"}, []string{"float16", "float32", "cuda:0", "cuda:1"}, []string{"cuda:1", "float32"}, labmesh.TestPassed},
 		"other types":  {[]string{"float64"}, []string{"float16"}, []string{"float16"}, labmesh.TestPassed},
+		"digests":      {[]string{"abc0"}, []string{"abc0", "abc7"}, []string{"abc7"}, labmesh.TestPassed},
 		"as many":      {[]string{"dtype0-cpu"}, []string{"dtype0-cpu", "dtype0-cuda"}, []string{"dtype0-cuda"}, labmesh.TestPassed},
 		"on one alone": {[]string{"mps-dtype0"}, []string{"cuda-dtype0", "cuda-dtype1"}, []string{"cuda-dtype0", "cuda-dtype1"}, labmesh.TestPassed},
 	} {
