@@ -10,16 +10,18 @@ import (
 // pytest numbers the parameters that have no name: device0, device1. Where one worker has more of them than another, a number need not
 // mean the same on both: device0 may be the GPU of the one, and the processor of the other. So such cases run where there are most.
 
-// series is the numbered values of one parameter of a function, or the numbered copies of one.
+// series is the numbered values of one parameter of a function, or, without a stem, the numbered copies of a function or class.
 type series struct{ file, name, stem string }
 
 // numbersOf are the series that a case may be in, each with its number there.
 func numbersOf(c *Case) iter.Seq2[series, string] {
 	const digits = "0123456789"
 	return func(yield func(series, string) bool) {
-		stem := strings.TrimRight(c.Name, digits) // as parameterized and absl number them
-		if stem != c.Name && strings.HasSuffix(c.File, ".py") && !yield(series{c.File, stem, ""}, c.Name[len(stem):]) {
-			return
+		class, _, _ := strings.Cut(c.Name, "::")
+		for _, name := range []string{class, c.Name} { // as parameterized, ddt and absl number them
+			if stem := strings.TrimRight(name, digits); stem != name && strings.HasSuffix(c.File, ".py") && !yield(series{c.File, stem, ""}, name[len(stem):]) {
+				return
+			}
 		}
 		for part := range strings.SplitSeq(c.Params, "-") {
 			stem := strings.TrimRight(part, digits)
@@ -44,7 +46,7 @@ func lengths(cases []Case) map[series]int {
 	}
 	all := map[series]int{}
 	for s, numbers := range seen {
-		if numbers["0"] {
+		if numbers["0"] || numbers["1"] && s.stem == "" { // ddt begins with 1
 			all[s] = len(numbers)
 		}
 	}

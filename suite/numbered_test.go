@@ -75,10 +75,16 @@ func TestNumberedCasesRunWhereThereAreMost(t *testing.T) {
 
 func TestNumberedNamesAreUnevenInPython(t *testing.T) {
 	t.Parallel()
-	for file, want := range map[string]string{"f.py": "T::test_0", "./pkg": ""} {
-		cases := []suite.Case{{ID: "T::test_0", File: file, Name: "T::test_0"}, {ID: "T::test_1", File: file, Name: "T::test_1"}}
-		if id, _ := suite.Uneven([]suite.List{{Cases: cases[:1]}, {Cases: cases}}); id != want {
-			t.Errorf("%s: %q", file, id)
+	for _, c := range []struct {
+		file, first, second string
+		want                bool
+	}{
+		{"f.py", "T::test_0", "T::test_1", true}, {"f.py", "test_1", "test_2", true}, {"f.py", "T_0::test", "T_1::test", true},
+		{"f.py", "test_int8", "test_int16", false}, {"./pkg", "Test0", "Test1", false},
+	} {
+		cases := []suite.Case{{ID: c.first, File: c.file, Name: c.first}, {ID: c.second, File: c.file, Name: c.second}}
+		if id, _ := suite.Uneven([]suite.List{{Cases: cases[:1]}, {Cases: cases}}); (id == c.first) != c.want {
+			t.Errorf("%+v: %q", c, id)
 		}
 	}
 }

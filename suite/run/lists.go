@@ -69,7 +69,7 @@ func (o *others) noteErrors() {
 // noteUneven says that numbered tests were left to some workers.
 func (o *others) noteUneven() {
 	if id, by := suite.Uneven(o.lists); id != "" {
-		o.link.cfg.Note("labmesh: %s and the like ran where they have most numbers, as on %s: elsewhere a number may mean another parameter. With ids= all workers share them", id, o.fleet.host(by))
+		o.link.cfg.Note("labmesh: %s and the like ran where they have most numbers, as on %s: elsewhere a number may mean another parameter. Tests with names of their own, as by ids=, are shared out", id, o.fleet.host(by))
 	}
 }
 
