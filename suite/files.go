@@ -9,14 +9,13 @@ import (
 const (
 	splitStarts = 2.5   // a file is worth being split where its cases take so many times its start
 	blindCases  = 4     // that a file must have to be split while nobody knows how long they take
-	blindMost   = 2     // times all else that waits its cases are thought to take, for that, though each slot has a file
 	runsTell    = 20    // of any cases, how long others take
 	startsSlow  = 5     // times the usual start, a case that runs is thought to have waited for its file
 	startLeast  = 0.001 // seconds
 )
 
 // files fills a chunk with whole files, the longest first. One is split only where that is worth another start, or where nobody
-// knows and slots would idle: there are some without a file, or it has most of the cases.
+// knows and there are slots without a file.
 func (p *plan) files(s slot) []*item {
 	order := p.q.backlog.by(s.w, (*group).total)
 	goal, _ := p.goal(s)
@@ -57,11 +56,10 @@ func (p *plan) splits(g *group, goal float64, files int) bool {
 	if c := &g.waiting[0].Case; c.Chained || c.Races || c.Single || c.Quick && g.sure < partWorth {
 		return false
 	}
-	cases := g.seconds - g.start
 	if !p.tells(g) {
-		idles := files < p.pieces || p.pieces > 1 && cases > blindMost*(p.waits-g.seconds)
-		return len(g.waiting) >= blindCases && idles && !slices.ContainsFunc(g.waiting, func(it *item) bool { return it.Case.Leaves })
+		return len(g.waiting) >= blindCases && files < p.pieces && !slices.ContainsFunc(g.waiting, func(it *item) bool { return it.Case.Leaves })
 	}
+	cases := g.seconds - g.start
 	return g.seconds > goal && cases > splitStarts*g.start && cases-g.longest() >= partWorth
 }
 

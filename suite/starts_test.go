@@ -112,21 +112,3 @@ func TestWhichPackagesAreSplit(t *testing.T) {
 		}
 	}
 }
-
-// TestASmallPackageKeepsNoLargeOneWhole in a first run: Go gives no tests back, so the slot that has the small one would idle.
-func TestASmallPackageKeepsNoLargeOneWhole(t *testing.T) {
-	t.Parallel()
-	for small, most := range map[int]int{2: 101, 100: 200} {
-		var list []suite.Case
-		for i := range 200 + small {
-			one := suite.Case{File: fmt.Sprint("./p", i/200), Name: fmt.Sprint("Test", i)}
-			one.ID = one.File + "::" + one.Name
-			list = append(list, one)
-		}
-		q := suite.New(list, suite.Options{Start: 1})
-		q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 2, Speed: 1}})
-		if orders := q.Next(start); len(orders) != 2 || len(orders[0].Start.Cases) > most || len(orders[0].Start.Cases) < most-1 {
-			t.Errorf("beside %d tests: %d chunks, the first with %d tests", small, len(orders), len(orders[0].Start.Cases))
-		}
-	}
-}
