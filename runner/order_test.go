@@ -105,3 +105,20 @@ def test_p(p, request): assert request.node.name == "test_p[p%d]" % "0512346789"
 		t.Error(c.verdicts())
 	}
 }
+
+// TestABucketTurnsRandomOrderOn, so a failure names its seed then too.
+func TestABucketTurnsRandomOrderOn(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	tree := map[string]string{"test_a.py": "def test_a(): assert 0\n", "conftest.py": `def pytest_addoption(parser):
+    parser.addoption("--seed", dest="random_order_seed", default="default:1")
+    parser.addoption("--bucket", dest="random_order_bucket", default="default:module")
+`}
+	said := fmt.Sprintf("--random-order-seed=%d ", crc32.ChecksumIEEE([]byte("s")))
+	for args, want := range map[string]bool{"": false, "--bucket=class": true} {
+		c := runChunk(t, tree, suite.Config{Suite: "s", Framework: suite.Pytest, Args: ids(args), Cases: ids("test_a.py::test_a")})
+		if got := c.cases["test_a.py::test_a"].Message; strings.Contains(got, said) != want {
+			t.Errorf("with %q: %s", args, got)
+		}
+	}
+}

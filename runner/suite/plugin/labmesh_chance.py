@@ -56,8 +56,9 @@ class Chance:
         option = vars(config.option)
         if isinstance(option.get("randomly_seed"), int):
             return "\n--- pytest had --randomly-seed=%d ---" % option["randomly_seed"]
-        if option.get("random_order_enabled") and "random_order_seed" in option:
-            return "\n--- pytest had --random-order-seed=%s ---" % option["random_order_seed"].replace("default:", "")
+        given = any(not str(option.get(name, "default:")).startswith("default:") for name in ("random_order_bucket", "random_order_seed"))  # each turns it on
+        if "random_order_seed" in option and (given or option.get("random_order_enabled")):
+            return "\n--- pytest had --random-order-seed=%s ---" % str(option["random_order_seed"]).replace("default:", "")
         return ""
 
 
