@@ -40,7 +40,8 @@ class Chance:
         """Puts tests back in their order among themselves that others find by their place in a function. Else one might run for
         another, and that one never."""
         collected, self._collected = self._collected, []
-        if items == collected:
+        rest = iter(collected)
+        if all(item in rest for item in items):  # some may be deselected
             return
         kin: dict[str, list[int]] = {}
         for at, item in enumerate(items):
