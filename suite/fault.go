@@ -145,8 +145,8 @@ func Parted(results []Result) *Result {
 	tasks, several := map[string]labmesh.TaskID{}, map[string]bool{}
 	for i := range results {
 		r := &results[i]
-		if len(r.Runs) == 0 {
-			continue
+		if len(r.Runs) == 0 || r.Last().Framework == "go" && strings.Contains(r.Case.Name, "/") {
+			continue // subtests come after all tests
 		}
 		task, file := r.Runs[0].Task, r.Case.File
 		if before, ran := tasks[file]; ran && before != task {

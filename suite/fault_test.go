@@ -177,3 +177,14 @@ func TestWhatAFailedTestAttachesByPrintingIsAProperty(t *testing.T) {
 		}
 	}
 }
+
+func TestASubtestIsNotAfterTheTestsThatFollowItsOwn(t *testing.T) {
+	t.Parallel()
+	ran := func(name string, task labmesh.TaskID, v labmesh.TestVerdict) suite.Result {
+		run := suite.Run{TestCase: labmesh.TestCase{Framework: "go"}, Source: suite.Source{Task: task}}
+		return suite.Result{Case: suite.Case{File: "pkg", Name: name}, Verdict: v, Runs: []suite.Run{run}}
+	}
+	if r := suite.Parted([]suite.Result{ran("TestA", "1", labmesh.TestFailed), ran("TestB", "2", labmesh.TestPassed), ran("TestA/x", "1", labmesh.TestFailed)}); r != nil {
+		t.Error(r.Case.Name)
+	}
+}
