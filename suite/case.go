@@ -30,6 +30,17 @@ type Case struct {
 	Marked bool `json:"-"`
 	// Excused says that a mark expects it to fail there.
 	Excused bool `json:"-"`
+	Signs
+	// Tie is the same, and not 0, for files that are one where files are kept together.
+	Tie int `json:"-"`
+	// Home is the worker that collected it, "" when nobody knows.
+	Home labmesh.WorkerID
+}
+
+// Signs are what the text of the file of a case suggests.
+type Signs struct {
+	// Steady says that its file seems to draw no numbers: a small one in its name is the same in each interpreter of a machine.
+	Steady bool `json:"-"`
 	// Leaves says that it seems to leave state behind, on which later cases of its file may rely.
 	Leaves bool
 	// Chained says that cases of its file seem to read what earlier ones have left. Such a file is not parted.
@@ -44,10 +55,6 @@ type Case struct {
 	Quick bool `json:"-"`
 	// Checked says that its file has a check at its end, which is made only where all cases have passed.
 	Checked bool `json:"-"`
-	// Tie is the same, and not 0, for files that are one where files are kept together.
-	Tie int `json:"-"`
-	// Home is the worker that collected it, "" when nobody knows.
-	Home labmesh.WorkerID
 }
 
 // lead is the file that stands for that of the case, and for all that are chained to it.
@@ -161,6 +168,8 @@ type Run struct {
 	labmesh.TestCase
 	Source
 	Properties []junit.Property `json:"properties,omitempty"` // that the test has recorded
+
+	undone string // see [undone.of]
 }
 
 // runOf is the run of which a record tells.

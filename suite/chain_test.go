@@ -183,7 +183,7 @@ func TestFilesOfOneChainRunInOneInterpreter(t *testing.T) {
 		known, together := rapid.Bool().Draw(t, "known"), rapid.SampledFrom([]suite.Unit{"", "", suite.File}).Draw(t, "together")
 		for f, chained := range rapid.SliceOfN(rapid.Bool(), 2, 12).Draw(t, "chained") {
 			for i, seconds := range rapid.SliceOfN(rapid.Float64Range(0.01, 5), 1, 6).Draw(t, "seconds") {
-				c := suite.Case{ID: fmt.Sprint("f", f, "::t", i), File: fmt.Sprint("f", f), Name: fmt.Sprint("t", i), Chained: chained}
+				c := suite.Case{ID: fmt.Sprint("f", f, "::t", i), File: fmt.Sprint("f", f), Name: fmt.Sprint("t", i), Signs: suite.Signs{Chained: chained}}
 				if chained {
 					lead = cmp.Or(lead, c.File)
 					c.Joins = lead

@@ -124,9 +124,11 @@ func (e CollectError) Unbuilt() bool {
 }
 
 // movable reports whether a run may say more of its machine than of its test.
-func movable(r Run) bool { return r.Verdict == labmesh.TestSkipped || wantOf(r) != want{} }
+func movable(r Run) bool {
+	return r.Verdict == labmesh.TestSkipped || r.undone != "" || wantOf(r) != want{}
+}
 
-// Lacks reports whether each run of the case was skipped, or has failed for what another worker may have.
+// Lacks reports whether each run of the case was skipped, also in part, or has failed for what another worker may have.
 func (r Result) Lacks() bool {
 	return len(r.Runs) > 0 && !slices.ContainsFunc(r.Runs, func(run Run) bool { return !movable(run) })
 }

@@ -20,10 +20,14 @@ var chance = regexp.MustCompile(`[0-9a-f]*[0-9][0-9a-f]*(_[0-9]+\b)?|\b[0-9a-f]{
 // chanceOrWord also has the words that end in a short number, such as float16 or sm_80. Machines differ in these, and not by chance.
 var chanceOrWord = regexp.MustCompile(`\b[a-zA-Z_]*[g-zG-Z][a-zA-Z_]*[0-9]{1,3}\b|` + chance.String())
 
-// alias is a case without what chance may have put into its name.
-func alias(c *Case) string {
+// smallNumber may be a version or a model, as in gcc-12 or RTX 4090.
+var smallNumber = regexp.MustCompile(`^[0-9]{1,4}(_[0-9]+)?$`)
+
+// alias is a case without what chance may have put into its name. For steady see [Signs.Steady].
+func alias(c *Case, steady bool) string {
+	steady = steady && !unsteady(c.ID)
 	return c.File + "::" + chanceOrWord.ReplaceAllStringFunc(c.Name+"["+c.Params+"]", func(found string) string {
-		if strings.Trim(found, "0123456789abcdef_") != "" {
+		if strings.Trim(found, "0123456789abcdef_") != "" || steady && smallNumber.MatchString(found) {
 			return found
 		}
 		return "#"
@@ -82,7 +86,7 @@ func (ls *lists) wanted(cases []Case) []Case {
 func (ls *lists) outdone(file, name string) bool { return name == "" && ls.tested[file] }
 
 // merge notes which cases a worker has. New ones come after the case that they follow there: the workers before it lack them.
-// A case that is called like one that is missing there, but for numbers, is that one.
+// A case that is called like one that is missing there, but for what chance may have given it, is that one.
 func (ls *lists) merge(w *worker, cases []Case, before listers) {
 	v, missing := &ls.q.verdicts, ls.missing(w, cases)
 	after, added := map[*item][]*item{}, map[*item]bool{}
@@ -90,7 +94,7 @@ func (ls *lists) merge(w *worker, cases []Case, before listers) {
 	for _, c := range cases {
 		it := v.byWork[c.work()]
 		if it == nil || it.strange {
-			if name := alias(&c); len(missing[name]) > 0 {
+			if name := alias(&c, c.Steady); len(missing[name]) > 0 {
 				it, missing[name] = missing[name][0], missing[name][1:]
 			} else {
 				it = ls.add(c, it)
@@ -134,7 +138,7 @@ func (ls *lists) missing(w *worker, cases []Case) map[string][]*item {
 			continue
 		}
 		if it.lacks |= w.self; ls.q.opts.Start == 0 { // the names of Go are read from its files
-			name := alias(&it.Case)
+			name := alias(&it.Case, it.Case.Steady)
 			missing[name] = append(missing[name], it)
 		}
 	}
@@ -176,16 +180,17 @@ func (ls *lists) add(c Case, ran *item) *item {
 // it has no record of, where a function has as many of the ones as of the others. On another machine they must also be alike but
 // for numbers: that may have other devices.
 func (v *verdicts) renamed(c *chunk, src Source) (again []*item) {
+	steady := map[string]bool{} // by file: a record does not say it
 	kin := func(it *item, home labmesh.WorkerID) string {
 		if home == c.Worker && it.Case.Params != "" {
 			return it.Case.File + "::" + it.Case.Name
 		}
-		return alias(&it.Case)
+		return alias(&it.Case, steady[it.Case.File])
 	}
 	left, home := map[string][]*item{}, labmesh.WorkerID("")
 	for _, it := range c.items {
 		if _, ok := c.left[it]; ok && !it.late {
-			home = it.Case.Home
+			home, steady[it.Case.File] = it.Case.Home, it.Case.Steady
 			left[kin(it, home)] = append(left[kin(it, home)], it)
 		}
 	}

@@ -91,3 +91,29 @@ func TestACaseRunsWhereItIsNotExpectedToFail(t *testing.T) {
 		}
 	}
 }
+
+// TestNamesThatDifferByASmallNumberAreTwoTests, unless their file draws numbers.
+func TestNamesThatDifferByASmallNumberAreTwoTests(t *testing.T) {
+	t.Parallel()
+	for params, two := range map[[2]string]bool{
+		{"gcc-12", "gcc-13"}: true, {"80", "90"}: true, {"RTX 3090", "RTX 4090"}: true, {"cuda:0", "cuda:1"}: true,
+		{"1-43817", "1-39201"}: false, {"1-9f3c2a", "1-77e0b1"}: false, {"2027-01-01 12:00:01", "2027-01-01 12:00:02"}: false,
+	} {
+		for _, steady := range []bool{false, true} {
+			var lists []suite.List
+			for i, by := range []labmesh.WorkerID{"a", "b"} {
+				lists = append(lists, suite.List{By: by, Cases: []suite.Case{{ID: "f.py::t[" + params[i] + "]", File: "f.py", Name: "t", Params: params[i], Signs: suite.Signs{Steady: steady}, Home: by}}})
+			}
+			q := suite.New(lists[0].Cases, suite.Options{})
+			q.SetWorkers([]suite.Worker{{ID: "a", Slots: 1}, {ID: "b", Slots: 1}})
+			first, src := q.Opened("b", suite.Share{Parts: 1}, start), suite.Source{Task: "t", Attempt: 1, Worker: "b"}
+			q.Listed(lists[0])
+			q.Listed(lists[1])
+			q.Recorded(first.ID, src, 0, []labmesh.TestCase{{File: "f.py", Name: "t", Params: params[1], Verdict: labmesh.TestPassed}}, start)
+			q.Ended(first.ID, src, suite.End{Started: true, OK: true}, start)
+			if n := q.Counts(); (n.Total == 2) != (two && steady) || n.Passed != 1 || n.NotRun != n.Total-1 {
+				t.Errorf("%q, steady %v: %+v", params, steady, n)
+			}
+		}
+	}
+}

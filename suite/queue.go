@@ -48,7 +48,7 @@ func New(cases []Case, opts Options) *Queue {
 		times: estimate.NewTimes(usual), start: estimate.Start{Seconds: opts.Start},
 	}
 	q.verdicts = verdicts{opts: &q.opts, byWork: make(map[estimate.Work]*item, len(cases)), called: map[report]string{}, down: map[string]bool{}, subtests: subtests{}}
-	q.lists, q.skips = lists{q: q, tested: map[string]bool{}, longest: map[series]longest{}, namesakes: map[*item]listers{}}, skips{q: q}
+	q.lists, q.skips = lists{q: q, tested: map[string]bool{}, longest: map[series]longest{}, namesakes: map[*item]listers{}}, skips{q: q, undone: undone{}}
 	q.backlog = backlog{together: opts.Together, named: map[string]int{}, chains: map[string][]*item{}}
 	for _, c := range cases {
 		if q.verdicts.byWork[c.work()] != nil {
@@ -233,12 +233,15 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 	}
 	it := q.verdicts.of(c, src, &tc)
 	run := runOf(tc, src)
+	if why := q.skips.undone.of(run); !it.Case.Chained && !it.Case.Whole && q.opts.Together == "" {
+		run.undone = why
+	}
 	predicted, mine := c.left[it]
 	namesake := mine && q.lists.namesake(it, c.worker)
 	if q.lists.void(it, c.worker, tc.Verdict) && !namesake {
 		return
 	}
-	if it.Case.Skipped != "" || c.Try > 1 && c.items[0].Case.Whole && q.verdicts.ranAlong(it, run) {
+	if it.Case.Skipped != "" || c.Try > 1 && c.items[0].Case.Whole && q.verdicts.ranAlong(it, run) || q.verdicts.ranElsewhere(it, run) {
 		return // it has its verdict
 	}
 	inChain := it.at == along && it.chunk == c.ID
@@ -279,7 +282,7 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 	if q.verdicts.ran(it, run, mine || inChain) && !q.backlog.cuts(it) {
 		q.backlog.retry(it)
 	}
-	if mine && (tc.Verdict != labmesh.TestPassed || namesake) {
+	if mine && (tc.Verdict != labmesh.TestPassed || namesake || run.undone != "") {
 		q.skips.open = append(q.skips.open, it)
 	}
 	if mine && it.Flaky {

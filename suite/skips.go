@@ -27,6 +27,8 @@ var namesPython = regexp.MustCompile(`(?i)python|\bpy3|\b3\.\d`)
 type skips struct {
 	q    *Queue
 	open []*item // to be looked at
+
+	undone undone
 }
 
 // notRun reports whether a worker may say so of a case that it does not have.
@@ -51,7 +53,7 @@ func (s *skips) offer() {
 		case it.at != settled && it.at != retrying || it.strange || it.Case.Skipped != "":
 		case len(it.Runs) == 1 && s.q.lists.void(it, s.q.meet(it.Last().Worker), it.Verdict):
 			s.reopen(it)
-		case it.Verdict == labmesh.TestPassed:
+		case it.Verdict == labmesh.TestPassed && it.Last().undone == "":
 		case len(it.Runs) == 1 && (it.Verdict == labmesh.TestXFailed || it.Verdict == labmesh.TestXPassed) && s.q.meet(it.Last().Worker).excuses(it):
 			s.reopen(it)
 		case it.flaky < s.q.Counts().Flaky && it.Verdict == labmesh.TestSkipped && dependent(it.Last()):
@@ -152,6 +154,9 @@ func (s *skips) may(w *worker, it *item) bool {
 		if r.Verdict.Bad() {
 			return other == w || !w.supplies(&other.machine, wantOf(r))
 		}
+		if r.undone != "" {
+			return other == w || !w.completes(&other.machine, it, r)
+		}
 		return other == w || it.marks == 0 && it.lacks&other.self == 0 && !w.exceeds(&other.machine, r.Message)
 	})
 }
@@ -162,6 +167,9 @@ func (s *skips) final(it *item) Result {
 	r := it.Result
 	if at := slices.IndexFunc(r.Left, func(failed Run) bool { return s.stands(failed, r.Last()) }); at >= 0 {
 		return Result{Case: r.Case, Verdict: r.Left[at].Verdict, Runs: r.Left[at : at+1]}
+	}
+	if runs := inPart(&r); runs != nil {
+		return Result{Case: r.Case, Verdict: runs[0].Verdict, Runs: runs}
 	}
 	if r.Verdict != labmesh.TestSkipped || it.strange || it.Case.Skipped != "" {
 		return r
@@ -199,7 +207,12 @@ func (s *skips) stands(failed, last Run) bool {
 
 // exceeds reports whether a machine has what another lacks: a trait, or a module, program, plugin or newer Python that the reason of a skip names.
 func (m *machine) exceeds(other *machine, reason string) bool {
-	return beyond(m.traits, other.traits) || other.python > 0 && m.python > other.python && namesPython.MatchString(reason) ||
+	return beyond(m.traits, other.traits) || m.hasNamed(other, reason)
+}
+
+// hasNamed is that without the traits.
+func (m *machine) hasNamed(other *machine, reason string) bool {
+	return other.python > 0 && m.python > other.python && namesPython.MatchString(reason) ||
 		m.plugsMore(other) && noPlugin.MatchString(reason) ||
 		slices.ContainsFunc(word.FindAllString(strings.ToLower(reason), -1), func(name string) bool { return m.has[name] && !other.has[name] })
 }

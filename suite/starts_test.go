@@ -98,8 +98,8 @@ func TestNoInterpreterIsStartedForCrumbs(t *testing.T) {
 func TestWhichPackagesAreSplit(t *testing.T) {
 	t.Parallel()
 	for c, chunks := range map[suite.Case]int{
-		{}: 2, {Leaves: true}: 1, {Leaves: true, Seconds: 5}: 2, {Quick: true}: 1, {Quick: true, Seconds: 5}: 2,
-		{Races: true, Seconds: 5}: 1, {Single: true, Seconds: 5}: 1,
+		{}: 2, {Signs: suite.Signs{Leaves: true}}: 1, {Signs: suite.Signs{Leaves: true}, Seconds: 5}: 2, {Signs: suite.Signs{Quick: true}}: 1, {Signs: suite.Signs{Quick: true}, Seconds: 5}: 2,
+		{Signs: suite.Signs{Races: true}, Seconds: 5}: 1, {Signs: suite.Signs{Single: true}, Seconds: 5}: 1,
 	} {
 		list := casesOf("a", "b", "c", "d", "e", "f")
 		for i := range list {

@@ -47,6 +47,7 @@ type collected struct {
 	Tie     int    `json:"tie,omitempty"`     // the same for files that have tests of one xdist_group
 	Marked  bool   `json:"marked,omitempty"`  // a mark skips it here
 	Excused bool   `json:"excused,omitempty"` // a mark expects it to fail here
+	Steady  bool   `json:"steady,omitempty"`  // no small number in its name seems to come from chance
 	has
 }
 

@@ -46,7 +46,7 @@ type pyFile struct {
 	suites    map[string]bool        // what classes of tests are called
 }
 
-// chainedFiles notes on the cases of a list, whose files are below root, where they are chained.
+// chainedFiles notes on the cases of a list, whose files are below root, where they are chained, and where their names are steady.
 func chainedFiles(root string, list []collected) []collected {
 	dir, err := os.OpenRoot(root)
 	if err != nil {
@@ -54,18 +54,20 @@ func chainedFiles(root string, list []collected) []collected {
 	}
 	defer dir.Close()
 	chained, shared, numbered := map[string]bool{}, map[string][]string{}, numberedFiles(list)
+	steady, draws := map[string]bool{}, pyDrawing{dir, map[string]bool{}}
 	across := pyAcross{root: dir, leads: map[string]string{}, places: map[string]string{}}
 	for _, one := range list {
 		if _, known := chained[one.File]; !known && strings.HasSuffix(one.File, ".py") {
 			text := pySource(dir, one.File)
 			file := readPython(text, fixturesIn(dir, path.Dir(one.File), shared))
 			chained[one.File] = file.chained(text) || numbered[one.File] && file.byChance()
+			steady[one.File] = !draws.around(one.File, file)
 			across.add(one.File, text, file)
 		}
 	}
 	across.joinNumbered(list)
 	for i, one := range list {
-		list[i].Joins = across.leads[one.File]
+		list[i].Joins, list[i].Steady = across.leads[one.File], steady[one.File]
 		list[i].Chained = chained[one.File] || list[i].Joins != ""
 	}
 	return list

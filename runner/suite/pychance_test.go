@@ -29,3 +29,25 @@ func TestNumberedTestsThatChanceOrdersStayTogether(t *testing.T) {
 		}
 	}
 }
+
+func TestNamesAreSteadyUnlessNumbersAreDrawn(t *testing.T) {
+	t.Parallel()
+	for text, steady := range map[string]bool{
+		"import random, time\nCC = [operand(c) for c in compilers()]":   true,
+		"def test_b():\n    assert random.random() < time.time()":       true,
+		"@pytest.fixture\ndef port():\n    return free_port()":          true,
+		"@pytest.mark.parametrize('p', [random.randint(0, 9)])":         false,
+		"def pytest_generate_tests(metafunc):\n    n = os.getpid()":     false,
+		"def cases():\n    return [datetime.now().second]\nN = cases()": false,
+	} {
+		for _, name := range []string{"tests/test_a.py", "tests/cases.py", "conftest.py"} {
+			root := t.TempDir()
+			must.Do(t, os.Mkdir(filepath.Join(root, "tests"), 0o700))
+			must.Do(t, os.WriteFile(filepath.Join(root, "tests/test_a.py"), []byte("from .cases import N\n"), 0o600))
+			must.Do(t, os.WriteFile(filepath.Join(root, name), []byte(text+"\ndef test_a(p): pass\n"), 0o600))
+			if got := chainedFiles(root, []collected{{File: "tests/test_a.py", Name: "test_a", Params: "3"}})[0].Steady; got != steady {
+				t.Errorf("%s\nin %s is steady: %v", text, name, got)
+			}
+		}
+	}
+}

@@ -51,6 +51,7 @@ type collected struct {
 	Tie     int    `json:"tie"`
 	Marked  bool   `json:"marked"`
 	Excused bool   `json:"excused"`
+	Steady  bool   `json:"steady"`
 
 	Has      []string `json:"has"`
 	Imported []string `json:"imported"`
@@ -278,8 +279,8 @@ func readCollected(body io.Reader) (list suite.List, err error) {
 			return suite.List{}, fmt.Errorf("there are more than %d tests: give fewer paths", casesMax)
 		default:
 			list.Cases = append(list.Cases, suite.Case{
-				ID: c.ID, File: c.File, Name: c.Name, Params: c.Params, Skipped: c.Skipped, Marked: c.Marked, Excused: c.Excused,
-				Leaves: c.Leaves, Chained: c.Chained, Joins: c.Joins, Races: c.Races, Quick: c.Quick, Checked: c.Checked, Single: c.Single, Tie: c.Tie,
+				ID: c.ID, File: c.File, Name: c.Name, Params: c.Params, Skipped: c.Skipped, Marked: c.Marked, Excused: c.Excused, Tie: c.Tie,
+				Signs: suite.Signs{Steady: c.Steady, Leaves: c.Leaves, Chained: c.Chained, Joins: c.Joins, Races: c.Races, Quick: c.Quick, Checked: c.Checked, Single: c.Single},
 			})
 		}
 	}
