@@ -163,3 +163,17 @@ def pytest_configure(config):
 		c.want(t, cases[1], flags, "")
 	}
 }
+
+// TestFilesThatDoNotLoadStopNoInterpreter: whether the suite goes on after them is for its node to say.
+func TestFilesThatDoNotLoadStopNoInterpreter(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	b := newBed(t)
+	tree := map[string]string{"pytest.ini": "[pytest]\naddopts = -x\n", "test_b.py": "import not_there\n",
+		"test_a.py": "def test_1(): pass\ndef test_2(): pass\n", "test_c.py": "def test_3(): assert 0\n"}
+	cases := []string{"test_a.py::test_1", "test_a.py::test_2", "test_c.py::test_3"}
+	c := b.run(t, b.attempt(t, tree, suite.Config{Framework: suite.Pytest, Paths: []string{"."}, Cases: cases}))
+	c.want(t, cases[0], labmesh.TestPassed, "")
+	c.want(t, cases[1], labmesh.TestPassed, "")
+	c.want(t, cases[2], labmesh.TestFailed, "assert 0")
+}

@@ -17,7 +17,7 @@ import (
 func (c *collector) gather(ctx context.Context) {
 	cfg, o := c.link.cfg, c.others
 	first := &o.lists[0]
-	if !cfg.CollectOnly && !cfg.Choice.LastFailed && cfg.Together == "" && (!cfg.FailFast || len(first.Errors) == 0) {
+	if !cfg.CollectOnly && !cfg.Choice.LastFailed && cfg.Together == "" && cfg.stopsFor(first.Errors) == "" {
 		return
 	}
 	lacking := len(first.Errors) > 0 || slices.ContainsFunc(first.Cases, func(c suite.Case) bool { return c.Marked || c.Skipped != "" })
@@ -125,9 +125,20 @@ func (r *runner) merge() {
 			r.queue.Listed(l)
 		}
 	}
-	if r.cfg.FailFast && !r.cfg.CollectOnly && len(r.collector.builders) == 0 && len(r.others.errors()) > 0 {
-		r.queue.Stop("not all could be collected, and --fail-fast was given")
+	if why := r.cfg.stopsFor(r.others.errors()); why != "" && !r.cfg.CollectOnly && len(r.collector.builders) == 0 {
+		r.queue.Stop(why)
 	}
+}
+
+// stopsFor says why no test is to run after these errors of the collection; "" where they are.
+func (c *Config) stopsFor(errors []suite.CollectError) string {
+	switch {
+	case c.FailFast && len(errors) > 0:
+		return "not all could be collected, and --fail-fast was given"
+	case c.MaxFail > 0 && len(errors) >= c.MaxFail:
+		return fmt.Sprintf("%d could not be collected, and --maxfail=%d was given", len(errors), c.MaxFail)
+	}
+	return ""
 }
 
 // over reports whether there is nothing more to do, nor to be expected: it waits a little for those who have not said which tests they have.

@@ -391,6 +391,15 @@ def hooks(pytest, plugin, needs, cover, machine):
             self.required = getattr(getattr(config.pluginmanager.get_plugin("_cov"), "options", None), "cov_fail_under", None)
             yield
 
+        @pytest.hookimpl(hookwrapper=True)
+        def pytest_collection(self, session: "Session") -> "Iterator[None]":
+            """Files that cannot be collected do not count for --maxfail here: another worker may have what they lack."""
+            option = session.config.option
+            most, option.maxfail = option.maxfail, 0
+            yield
+            most = option.maxfail or most
+            option.maxfail = most and most + session.testsfailed
+
         @pytest.hookimpl(hookwrapper=True, trylast=True)
         def pytest_runtestloop(self, session: "Session") -> "Iterator[None]":
             if plugin.plan.get("collect"):
