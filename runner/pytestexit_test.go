@@ -177,3 +177,26 @@ func TestFilesThatDoNotLoadStopNoInterpreter(t *testing.T) {
 	c.want(t, cases[1], labmesh.TestPassed, "")
 	c.want(t, cases[2], labmesh.TestFailed, "assert 0")
 }
+
+// TestWhatATestPrintedOutlastsItsInterpreter, and that of the test before is not there.
+func TestWhatATestPrintedOutlastsItsInterpreter(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	b := newBed(t)
+	tree := map[string]string{"test_a.py": `import os, time
+def test_before(): print("not this")
+def test_aborts(): os.write(2, b"x" * 500000 + b"\nfree(): invalid pointer"); os.abort()
+def test_hangs(): print("waiting for", os.environ["KEY"], "." * 780); time.sleep(600)
+`}
+	cases := ids("test_a.py::test_before test_a.py::test_aborts test_a.py::test_hangs")
+	a := b.attempt(t, tree, suite.Config{Framework: suite.Pytest, Cases: cases, CaseTimeout: 3})
+	a.Secrets = map[string]string{"KEY": strings.Repeat("hush", 20)}
+	c := b.run(t, a)
+	c.want(t, cases[1], labmesh.TestCrashed, "xx\nfree(): invalid pointer")
+	c.want(t, cases[2], labmesh.TestTimeout, "--- Captured stdout ---")
+	for _, one := range c.cases {
+		if strings.Contains(one.Message, "not this") || strings.Contains(one.Message, "hushhush") {
+			t.Error(one.Message)
+		}
+	}
+}

@@ -23,15 +23,16 @@ var ginkgoSpec = regexp.MustCompile(`\ncreated by \S+/ginkgo/\S+\.runNode\n`)
 
 // excerpt is the part of a test's message that says most: what the test has printed must not push out where it failed.
 func excerpt(text, test string, v labmesh.TestVerdict) string {
-	if v == labmesh.TestCrashed || v == labmesh.TestTimeout {
-		return withOneStack(text, test, v)
-	}
 	const captured = "\n--- Captured "
 	parts := strings.Split(text, captured)
-	if strings.Count(text, "\n") < failureLines {
+	switch {
+	case v == labmesh.TestCrashed || v == labmesh.TestTimeout:
+		parts[0] = withOneStack(parts[0], test, v)
+	case strings.Count(text, "\n") < failureLines:
 		return text
+	default:
+		parts[0] = aroundReason(parts[0], junit.Reason(text))
 	}
-	parts[0] = aroundReason(parts[0], junit.Reason(text))
 	for i, part := range parts[1:] {
 		parts[i+1] = firstAndLast(part, contextLines)
 	}

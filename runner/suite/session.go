@@ -351,10 +351,11 @@ func (s *session) overdue(now time.Time) bool {
 
 // where says what the test at hand was at. Neither a retry nor its quarantine excuses what went wrong with a fixture of others.
 func (s *session) where() string {
+	at := strings.TrimPrefix(s.c.stackText(s.plan.Stack)+s.c.captured(s.plan.Stack), "\n")
 	if s.down == "" {
-		return s.c.stackText(s.plan.Stack)
+		return at
 	}
-	return "in teardown: " + s.down + "\n" + s.c.stackText(s.plan.Stack)
+	return "in teardown: " + s.down + "\n" + at
 }
 
 // diskFull is why an interpreter that did not come to its end could not say so:

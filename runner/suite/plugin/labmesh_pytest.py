@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
+from labmesh_capture import CAPTURE_MAX, bound_capture, name_capture
 from labmesh_exit import leave, note_threads
 from labmesh_order import Order, tear_down
 from labmesh_reports import final, judge, properties, reason, sections, subtest
@@ -32,8 +33,8 @@ from labmesh_status import Status
 
 sys.path.remove(HERE)
 
-CAPTURE_MAX = 1 << 20  # bytes of captured output that are kept, from its beginning and its end each
 REASON_MAX = 1000  # characters
+IN_USE = re.compile(r"already in use|EADDRINUSE|ort \d+ (is )?(in use|not free)")  # in what a test has printed
 NO_TESTS = 5  # exit code of pytest
 WARNINGS_MAX, WARNING_MAX = 100, 300  # of one interpreter, and characters of each
 
@@ -219,7 +220,7 @@ class Plugin:
         reports = self.reports_of(report.nodeid)
         self.said = self.said or reports is self.reports
         self.watch.lap()
-        if report.when == "teardown" and any("already in use" in text or "EADDRINUSE" in text for _, text in sections(report)):
+        if report.when == "teardown" and any(IN_USE.search(text) for _, text in sections(report)):
             self.events.write("in use")
         if report.outcome == "rerun":
             reports[:] = [r for r in reports if r.failed]  # what this try passed does not count
@@ -546,47 +547,6 @@ def not_known(names: "list[str]") -> str:
     return "\n--- pytest on this worker does not know: %s ---" % ", ".join(names[:10]) if names else ""
 
 
-def bound_capture():
-    """Keeps a test that prints without end from filling the memory: of what it
-    printed, only the beginning and the end are read back. A test that reads it itself, by capfd, gets all."""
-    try:
-        from _pytest.capture import CaptureManager, FDCapture
-
-        plain, read, reports = FDCapture.snap, CaptureManager.read_global_capture, []
-        fstat = os.fstat  # which tests may replace
-
-        def read_for_report(self: CaptureManager) -> object:
-            reports.append(self)
-            try:
-                return read(self)
-            finally:
-                reports.pop()
-
-        def snap(self):
-            try:
-                self.tmpfile.flush()
-                f = self.tmpfile.buffer
-                size = fstat(f.fileno()).st_size
-                if reports and not size:
-                    return ""  # as after most phases: pytest takes many times as long to find that out
-                if reports and size > 2 * CAPTURE_MAX:
-                    f.seek(0)
-                    head = f.read(CAPTURE_MAX)
-                    f.seek(size - CAPTURE_MAX)
-                    tail = f.read(CAPTURE_MAX)
-                    self.tmpfile.seek(0)
-                    self.tmpfile.truncate()
-                    mark = "\n[labmesh: %d bytes left out here]\n" % (size - len(head) - len(tail))
-                    return head.decode("utf-8", "replace") + mark + tail.decode("utf-8", "replace")
-            except Exception:
-                pass
-            return plain(self)
-
-        FDCapture.snap, CaptureManager.read_global_capture = snap, read_for_report
-    except Exception:
-        pass
-
-
 # Options whose paths come as seen from the root; cmd/labmesh/pytestargs.go writes them so.
 LOCATED = re.compile(r"(-c|--(?:ignore|ignore-glob|confcutdir|rootdir|config-file|cov|cov-config)=)(.+)")
 
@@ -666,6 +626,7 @@ def main():
     import pytest
 
     bound_capture()
+    name_capture(plan["stack"])
     keep_rewritten(plan["compiled"])
     paths, given = [helpers.from_start(path) for path in helpers.paths_of(plan, events)], arguments(plan, helpers) + sys.argv[2:]
     paths = ["./" + path if path.startswith(("-", "@")) else path for path in paths]  # else they are options
