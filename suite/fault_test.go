@@ -188,3 +188,16 @@ func TestASubtestIsNotAfterTheTestsThatFollowItsOwn(t *testing.T) {
 		t.Error(r.Case.Name)
 	}
 }
+
+func TestCrashesAtOnePlaceAreOneFault(t *testing.T) {
+	t.Parallel()
+	var results []suite.Result
+	for i, line := range []int{3, 3, 9} {
+		id := fmt.Sprint("a.py::test_", i)
+		message := fmt.Sprintf("crashed while running %s: SIGSEGV\nCurrent thread 0x7f%d (most recent call first):\n  File \"conftest.py\", line %d in gpu", id, i, line)
+		results = append(results, suite.Result{Case: suite.Case{ID: id}, Verdict: labmesh.TestCrashed, Runs: []suite.Run{{TestCase: labmesh.TestCase{Message: message}}}})
+	}
+	if faults := suite.Faults(results, (*suite.Result).Bad); len(faults) != 2 || len(faults[0].Cases) != 2 {
+		t.Errorf("%+v", faults)
+	}
+}
