@@ -1,9 +1,11 @@
 package runner_test
 
 import (
+	"crypto/rand"
 	"net"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -22,6 +24,7 @@ const holdsPort = `#!/usr/bin/env python3
 import os, socket, sys, time
 s = socket.socket()
 s.bind(("127.0.0.1", PORT))
+s.listen()
 open("SHARED/held", "w").close()
 while not os.path.exists("SHARED/seen"): time.sleep(0.01)
 time.sleep(1)  # the other must wait, not try again
@@ -67,6 +70,7 @@ func TestProgramsThatNeedOnePortTakeTurns(t *testing.T) {
 		inPython = "test_a.py::T::test_1 passed\ntest_a.py::T::test_2 failed\ntest_a.py::T::test_3 "
 		inGo     = ".::Test1 passed\n.::Test2 failed\n.::Test3/a passed\n.::Test3 "
 		quiet    = "        got = []\n        threading.Thread(target=lambda: got.append(bind())).start()\n        while not got: time.sleep(0.01)\n"
+		looks    = "        if not socket.socket().connect_ex(('127.0.0.1', PORT)): print('Port PORT not free on 127.0.0.1.'); __import__('os')._exit(70)\n"
 		child    = `import subprocess, sys; T.before = not subprocess.call([sys.executable, "-c", "import socket; socket.socket().bind(('127.0.0.1', PORT))"])`
 		command  = "#!/bin/sh\npython3 -c 'import socket; socket.socket().bind((\"127.0.0.1\", PORT))' && echo '<testsuite><testcase name=\"a\"/></testsuite>' >$1"
 	)
@@ -77,6 +81,9 @@ func TestProgramsThatNeedOnePortTakeTurns(t *testing.T) {
 		want       string
 	}{
 		"pytest":                       {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", bindsInPython + "        bind().close()\n", inPython + "passed\n"},
+		"another worker":               {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", bindsInPython + "        bind().close()\n", inPython + "passed\n"},
+		"another worker, in Go":        {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + "if bind() == nil { log.Fatal() } }", inGo + "passed\n"},
+		"it looks first, and ends":     {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", bindsInPython + looks, inPython + "passed\n"},
 		"a share":                      {suite.Config{Framework: suite.Pytest, Share: &suite.Share{Parts: 1}}, "test_a.py", bindsInPython + "        bind().close()\n", inPython + "passed\n"},
 		"a thread that dies of it":     {suite.Config{Framework: suite.Unittest, Cases: python}, "test_a.py", bindsInPython + quiet, inPython + "passed\n"},
 		"a server that said so before": {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", strings.Replace(bindsInPython, "T.before = True", child, 1), inPython + "passed\n"},
@@ -95,11 +102,15 @@ func TestProgramsThatNeedOnePortTakeTurns(t *testing.T) {
 			t.Parallel()
 			b, shared := newBed(t), t.TempDir()
 			fill := strings.NewReplacer("PORT", freePort(t), "SHARED", shared).Replace
-			c.conf.Suite = "s"
-			holder := b.attempt(t, map[string]string{"holds": fill(holdsPort)}, suite.Config{Suite: "s", Framework: suite.Command, Command: ids("{file} {junit}"), Files: ids("holds")})
+			c.conf.Suite = rand.Text()
+			other := b
+			if strings.HasPrefix(name, "another worker") {
+				other = newBed(t)
+			}
+			holder := other.attempt(t, map[string]string{"holds": fill(holdsPort)}, suite.Config{Suite: c.conf.Suite, Framework: suite.Command, Command: ids("{file} {junit}"), Files: ids("holds")})
 			a := b.attempt(t, map[string]string{"go.mod": goTree["go.mod"], c.file: fill(c.text)}, c.conf)
 			held, ended := make(chan chunk), make(chan chunk)
-			go func() { held <- b.run(t, holder) }()
+			go func() { held <- other.run(t, holder) }()
 			until(t, func() bool { _, err := os.Stat(filepath.Join(shared, "held")); return err == nil })
 			go func() { ended <- b.run(t, a) }()
 			until(t, func() bool { return strings.Contains(a.Output.Excerpt(output.Stderr).Text, "they take turns") })
@@ -159,7 +170,7 @@ func TestAPortThatOthersHaveFailsATestAtOnce(t *testing.T) {
 	defer l.Close()
 	_, port, _ := net.SplitHostPort(l.Addr().String())
 	tree := map[string]string{"test_a.py": strings.ReplaceAll(bindsInPython, "PORT", port) + "        bind()\n"}
-	c := runChunk(t, tree, suite.Config{Suite: "s", Framework: suite.Pytest, Cases: ids("test_a.py::T::test_1 test_a.py::T::test_3")})
+	c := runChunk(t, tree, suite.Config{Suite: rand.Text(), Framework: suite.Pytest, Cases: ids("test_a.py::T::test_1 test_a.py::T::test_3")})
 	c.want(t, "test_a.py::T::test_3", labmesh.TestFailed, "already in use")
 	if strings.Contains(string(c.outcome.Result), "take turns") {
 		t.Errorf("%s", c.outcome.Result)
@@ -233,5 +244,37 @@ def test_a(FIXTURE, request):
 			got := <-ended
 			got.want(t, "test_a.py::test_a", labmesh.TestPassed, "")
 		}
+	}
+}
+
+// TestWhoReachesThePortOfAnotherInterpreterRunsAgain, also where it does not say why it gave up.
+func TestWhoReachesThePortOfAnotherInterpreterRunsAgain(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS != "linux" {
+		t.Skip("there are no abstract sockets")
+	}
+	const test = "import os, socket, time, unittest\nclass T(unittest.TestCase):\n    def test_a(self):\n        s = socket.socket()\n"
+	const holds = test + `        s.bind(("127.0.0.1", PORT)); s.listen(); time.sleep(0.5); open("SHARED/held", "w").close()
+        while not os.path.exists("SHARED/seen"): time.sleep(0.01)`
+	for _, gives := range []string{"os._exit(70)", "self.skipTest('busy')", "assert 0"} {
+		t.Run(gives, func(t *testing.T) {
+			t.Parallel()
+			b, shared := newBed(t), t.TempDir()
+			fill := strings.NewReplacer("PORT", freePort(t), "SHARED", shared).Replace
+			conf := suite.Config{Suite: rand.Text(), Framework: suite.Unittest, Cases: ids("test_a.py::T::test_a")}
+			holder := b.attempt(t, map[string]string{"test_a.py": fill(holds)}, conf)
+			a := b.attempt(t, map[string]string{"test_a.py": fill(test + "        if not s.connect_ex(('localhost', PORT)): " + gives)}, conf)
+			held, ended := make(chan chunk), make(chan chunk, 1)
+			go func() { held <- b.run(t, holder) }()
+			until(t, func() bool { _, err := os.Stat(filepath.Join(shared, "held")); return err == nil })
+			go func() { ended <- b.run(t, a) }()
+			until(t, func() bool {
+				return len(ended) > 0 || strings.Contains(a.Output.Excerpt(output.Stderr).Text, "they take turns")
+			})
+			must.Do(t, os.WriteFile(filepath.Join(shared, "seen"), nil, 0o600))
+			if first, got := <-held, <-ended; !first.outcome.OK || got.verdicts() != "test_a.py::T::test_a passed\n" {
+				t.Error(first.verdicts(), got.verdicts())
+			}
+		})
 	}
 }

@@ -29,6 +29,7 @@ type event struct {
 	Seconds float64             `json:"seconds"`
 	Code    int                 `json:"code"`
 	Minor   int                 `json:"minor"`
+	Port    int                 `json:"port"`
 	Modules []string            `json:"modules"`
 	Setups  starts              `json:"setups"` // at the end: what tests share took so long, by file or class; "" is the session
 	Ahead   []string            `json:"ahead"`  // which comes next, or has just begun; none at the end
@@ -62,6 +63,8 @@ const (
 	kindTimeout     = "timeout"     // the supervisor's: the test is to be killed
 	kindTaken       = "taken"       // a port is in use, and not by this interpreter
 	kindNextPort    = "next port"   // and it has bound the one after
+	kindBinds       = "binds"       // a fixed port
+	kindReached     = "reached"     // it has connected to a port of this machine that it never had
 	kindInUse       = "in use"      // a test has printed so, and the framework keeps that to itself
 	kindDone        = "done"
 	kindExiting     = "exiting" // its exit handlers begin
@@ -221,6 +224,10 @@ func (s *session) line(line []byte) {
 	case kindSummary:
 		s.c.warn("a summary failed in an interpreter in which no test had passed: " + e.Text)
 		s.c.summaryError = clip(e.Text, warningBytesMax)
+	case kindBinds:
+		s.c.turn.seat.claim(e.Port)
+	case kindReached:
+		s.c.turn.reach(e.Port)
 	case kindInUse:
 		s.c.turn.suspect = true
 	case kindStopped:

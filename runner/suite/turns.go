@@ -6,30 +6,45 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"time"
+	"unicode"
 
+	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/output"
 )
 
 const (
-	crowdsMost  = 64      // suites of which it is remembered that they take turns, while none of their programs runs
-	searchedMax = 1 << 20 // bytes at the end of a program's output in which a failure is looked into
+	crowdsMost   = 64      // suites of which it is remembered that they take turns, while none of their programs runs
+	searchedMax  = 1 << 20 // bytes at the end of a program's output in which a failure is looked into
+	portWordsMax = 80      // bytes after the word "port" that may say that it is taken
 
 	nextPortWithin = 100 * time.Millisecond // an interpreter that looks for a free port tries the next
 )
 
+// portBusy is what follows the word "port" where a program has looked by itself whether one is free.
+var portBusy = regexp.MustCompile(`^(\S*\d\S* (on \S+ )?)?(is |was )?(already |still )?(in use|not free|busy|taken|occupied|allocated|bound)\b`)
+
 // inUse reports whether a program says that a port is taken. A pattern would take longer over its output than the test did.
 func inUse(text string) bool {
 	text = strings.ToLower(text)
-	return strings.Contains(text, "address already in use") || strings.Contains(text, "address in use") || strings.Contains(text, "eaddrinuse")
+	if strings.Contains(text, "address already in use") || strings.Contains(text, "address in use") || strings.Contains(text, "eaddrinuse") {
+		return true
+	}
+	for before, rest, some := strings.Cut(text, "port "); some; before, rest, some = strings.Cut(rest, "port ") {
+		if strings.TrimRightFunc(before, unicode.IsLetter) == before && portBusy.MatchString(rest[:min(len(rest), portWordsMax)]) {
+			return true
+		}
+	}
+	return false
 }
 
-// Turns knows which test programs of each suite run on a worker. They run side by side until one finds a port in use. Then they
-// take turns, and that one runs again: at home it has the machine's ports to itself. The zero value is ready to use, by several
-// goroutines too.
+// Turns knows which test programs of each suite run on a worker, and asks for those of others on its machine. They run side by
+// side until one finds a port in use. Then they take turns, and that one runs again: at home it has the machine's ports to itself.
+// The zero value is ready to use, by several goroutines too.
 type Turns struct {
 	mu     sync.Mutex
 	crowds map[string]*crowd // by suite
@@ -47,9 +62,12 @@ type turn struct {
 	of      *Turns
 	crowd   *crowd
 	company bool // another program of the suite ran meanwhile; under the lock of Turns
+	seat    seat
 
 	searched [2]int64  // of stdout and stderr
 	suspect  bool      // it has printed that a port is in use
+	reached  []int     // ports that it has connected to since its last verdict
+	intruded bool      // one of them is another program's
 	refused  time.Time // when there was word that it could not bind one, while it may still try the next
 	clashed  bool      // it is to run again, and what it says from here on does not count
 
@@ -78,12 +96,28 @@ func (ts *Turns) enter(suite string, t *turn) (wait <-chan struct{}) {
 	}
 	t.of, t.crowd, c.running = ts, c, append(c.running, t)
 	for _, one := range c.running {
-		if len(c.running) > 1 && !one.company {
-			one.company = true
-			one.mark(nil)
-		}
+		one.met(len(c.running) > 1)
 	}
 	return nil
+}
+
+// met notes whether the program has company now.
+func (t *turn) met(others bool) {
+	if others && !t.company {
+		t.company = true
+		t.mark(nil)
+	}
+}
+
+// sit finds the program its place among those of other workers of the machine, and reports whether it may run.
+func (t *turn) sit() bool {
+	t.of.mu.Lock()
+	defer t.of.mu.Unlock()
+	if t.crowd.single = t.crowd.single || !t.seat.join(); t.crowd.single {
+		return t.seat.alone()
+	}
+	t.met(t.seat.number > 1)
+	return true
 }
 
 // end says that the program has ended.
@@ -93,6 +127,7 @@ func (t *turn) end() {
 	}
 	t.of.mu.Lock()
 	defer t.of.mu.Unlock()
+	t.seat.leave()
 	t.crowd.running = slices.DeleteFunc(t.crowd.running, func(one *turn) bool { return one == t })
 	close(t.crowd.fewer)
 	t.crowd.fewer = make(chan struct{})
@@ -105,8 +140,16 @@ func (t *turn) crowded() bool {
 	}
 	t.of.mu.Lock()
 	defer t.of.mu.Unlock()
+	t.met(t.seat.shares(0))
 	t.crowd.single = t.crowd.single || t.company
 	return t.company
+}
+
+// reach takes in that the program has connected to a port. Word of who has bound that may come a moment later.
+func (t *turn) reach(port int) {
+	if len(t.reached) < portsMax {
+		t.reached, t.intruded = append(t.reached, port), t.intruded || t.seat.shares(port)
+	}
 }
 
 // await returns when the program of this name may run, or false when ctx has ended. Its turn is to be ended then.
@@ -126,16 +169,22 @@ func (c *chunk) await(ctx context.Context, name string, asked <-chan change) boo
 	if c.conf.Suite == "" {
 		return true
 	}
+	c.turn.seat.suite = c.conf.Suite
 	for {
-		wait := c.m.Turns().enter(c.conf.Suite, c.turn)
-		if wait == nil {
+		var wait <-chan struct{}
+		if c.turn.of == nil {
+			wait = c.m.Turns().enter(c.conf.Suite, c.turn)
+		}
+		if wait == nil && c.turn.sit() {
 			return true
 		}
 		select {
 		case <-wait:
+		case <-time.After(seatsAskedIn):
 		case g := <-asked:
 			g.agreed <- nil
 		case <-ctx.Done():
+			c.turn.end()
 			return false
 		}
 	}
@@ -163,7 +212,7 @@ func (c *chunk) portTaken() {
 	}
 	c.turn.clashed = true
 	c.turn.mark(fmt.Append(nil, c.verdicts()))
-	const text = "a port was in use while several programs of the suite ran on this worker: they take turns, and this one runs again"
+	const text = "a port was in use while several programs of the suite ran on this machine: they take turns, and this one runs again"
 	c.a.Output.Write(output.Stderr, []byte("\n[labmesh: "+text+"]\n"))
 	c.warn(text)
 }
@@ -176,13 +225,18 @@ func (c *chunk) clashed() bool {
 // clashes reports whether a verdict does not count, since it may be for a port that another program of the suite had. A server that
 // could not start may have said so long before: tests talk to that of the other program until it ends.
 func (c *chunk) clashes(v verdict) bool {
-	if t := c.turn; v.verdict.Bad() && t.of != nil {
+	t := c.turn
+	intruded := t.intruded || t.seat.shares(t.reached...)
+	if t.reached, t.intruded, t.suspect = nil, false, t.suspect || intruded; intruded && v.verdict == labmesh.TestSkipped {
+		c.portTaken()
+	}
+	if v.verdict.Bad() && t.of != nil {
 		for i, s := range []output.Stream{output.Stdout, output.Stderr} {
 			size := c.a.Output.Size(s)
 			t.suspect = t.suspect || size > t.searched[i] && inUse(c.printedSince(s, t.searched[i], searchedMax))
 			t.searched[i] = size
 		}
-		if t.suspect || inUse(v.message) {
+		if t.suspect || inUse(v.message) || t.seat.shares(t.seat.bound...) {
 			c.portTaken()
 		}
 	}

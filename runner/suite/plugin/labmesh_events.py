@@ -18,12 +18,17 @@ from fcntl import LOCK_EX, LOCK_UN, flock, ioctl
 from functools import wraps
 from types import SimpleNamespace
 
+TYPE_CHECKING = False  # unittest starts sooner without typing
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
 TEXT_MAX = 40000  # characters of one message; text.go cuts it further, and keeps its reason
 ID_MAX = 8000  # characters of an id that stays as it is
 ITEMS_MAX = 10  # in one event: events.go reads lines of 1 MiB, and a character of an id may take 12 bytes
 NAME_MAX = 2048  # bytes of a name, and of parameters, in the ledger
 PLACE = re.compile(r"^((?:\.\./)*)([^\s:/][^\s:]*\.py)(?=:\d+: )", re.MULTILINE)  # in a traceback of pytest
 TORN_DOWN = re.compile(r"\n(in teardown: (?:fixture |tearDown).{0,2000}\n)")  # suite/teardown.go goes by such a line
+THIS_MACHINE = ("127.", "localhost", "::", "0.0.0.0")  # how its addresses begin
 SURROGATE = re.compile("[\ud800-\udfff]")
 
 # Tests may replace these in their modules, and this code runs while their fixtures are up.
@@ -266,18 +271,20 @@ def until_read(stream, most=0.1, _now=time.monotonic, _pause=time.sleep):
 
 def watch_ports(events: Events) -> bool:
     """Says when a port is in use that this interpreter never had. A server in a thread dies of that quietly, and tests wait for it
-    for ever, or talk to that of another interpreter. Returns False while nobody has imported socket: a suite may have its own
-    modules with the names of those that it needs."""
+    for ever, or talk to that of another interpreter. Others first look whether one answers there: so it also says which fixed ports
+    it binds, and which it has reached. Returns False while nobody has imported socket: a suite may have its own modules with the names
+    of those that it needs."""
     sockets = getattr(sys.modules.get("socket"), "socket", None)
     if type(sockets) is not type or sockets.__module__ != "socket" or "bind" in vars(sockets) or not hasattr(sockets, "bind"):
         return False
     unseen()
     plain, name_of, had, refused = sockets.bind, sockets.getsockname, set(), {}  # the last port, by thread
+    reached = set()
 
     @wraps(plain)
     def bind(self: object, *args: object, **named: object) -> None:
         __tracebackhide__ = True
-        port = args[0][1] if args and isinstance(args[0], tuple) and len(args[0]) > 1 and isinstance(args[0][1], int) else None
+        port = port_of(args)
         try:
             plain(self, *args, **named)
         except OSError as e:
@@ -285,14 +292,35 @@ def watch_ports(events: Events) -> bool:
                 refused[get_ident()] = port
                 events.write("taken")
             raise
-        if port is not None:
-            had.add(port or name_of(self)[1])
-            if refused.pop(get_ident(), None) == port - 1:  # it counts up to a free one
-                events.write("next port")
+        if port is None:
+            return
+        if refused.pop(get_ident(), None) == port - 1:  # it counts up to a free one
+            events.write("next port")
+        if port and port not in had:
+            events.write("binds", port=port)
+        had.add(port or name_of(self)[1])
 
-    bind.__module__ = "socket"  # where pickle looks for it
-    sockets.bind = bind
+    def watched(connect: "Callable[..., object]") -> "Callable[..., object]":
+        @wraps(connect)
+        def connects(self: object, *args: object, **named: object) -> object:
+            __tracebackhide__ = True
+            failed, port = connect(self, *args, **named), port_of(args)
+            if not failed and port and port not in had and port not in reached and str(args[0][0]).startswith(THIS_MACHINE):  # type: ignore[index]
+                reached.add(port)
+                events.write("reached", port=port)
+            return failed
+
+        return connects
+
+    for wrapper in (bind, *(watched(getattr(sockets, name)) for name in ("connect", "connect_ex") if name not in vars(sockets))):
+        wrapper.__module__ = "socket"  # where pickle looks for it
+        setattr(sockets, wrapper.__name__, wrapper)
     return True
+
+
+def port_of(args: tuple) -> "int | None":
+    """That of the address among the arguments of bind or connect."""
+    return args[0][1] if args and isinstance(args[0], tuple) and len(args[0]) > 1 and isinstance(args[0][1], int) else None
 
 
 def as_read(name):
