@@ -58,7 +58,7 @@ func (h *hinter) of(message string) []string {
 		return nil
 	}
 	var all []string
-	for _, find := range []func(string) []string{h.library, h.unsent, h.module, h.ofMachine, h.ofPackage, h.database} {
+	for _, find := range []func(string) []string{h.library, h.unsent, h.module, h.ofMachine, h.ofPackage, h.database, portOfNode} {
 		if all = find(message); len(all) > 0 {
 			break
 		}
@@ -244,4 +244,15 @@ func contested(reason, message string) string {
 		return "a database"
 	}
 	return ""
+}
+
+var usualPort = regexp.MustCompile(`\b8080\b`)
+
+// portOfNode says so where a test may have asked for the port that the node of its worker has.
+func portOfNode(message string) []string {
+	reason := strings.ToLower(junit.Reason(message))
+	if !usualPort.MatchString(message) || !strings.Contains(reason, "in use") && !strings.Contains(reason, "not free") {
+		return nil
+	}
+	return []string{"a node of labmesh listens on port 8080: on the workers, labmesh up --port 8090 leaves that to the tests"}
 }

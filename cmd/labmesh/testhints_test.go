@@ -37,3 +37,17 @@ func TestAModuleThatWasNotSentIsNotToBeLookedFor(t *testing.T) {
 		}
 	}
 }
+
+func TestAHintSaysThatTheNodeHasItsPort(t *testing.T) {
+	t.Parallel()
+	for message, want := range map[string]bool{
+		"a_test.go:71: listen tcp :8080: bind: address already in use":                   true,
+		">   s.bind(('', 8080))\nE   OSError: [Errno 98] Address already in use":         true,
+		"a_test.go:71: listen tcp :18080: bind: address already in use":                  false,
+		">   assert url == 'http://localhost:8080'\nE   AssertionError: another address": false,
+	} {
+		if got := portOfNode(message); (got != nil) != want {
+			t.Errorf("%q: %q", message, got)
+		}
+	}
+}
