@@ -91,6 +91,8 @@ func TestProgramsThatNeedOnePortTakeTurns(t *testing.T) {
 		"an end that fails alone too":  {suite.Config{Framework: suite.Unittest, Cases: ids("test_a.py::T::test_1")}, "test_a.py", bindsInPython + "import atexit, os; atexit.register(lambda: (print('address in use'), os._exit(3)))\n", "test_a.py::T::test_1 passed\nunittest:: error\n"},
 		"a port of its own":            {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", bindsInPython + "        s = bind()\n        bind()\n", inPython + "failed\n"},
 		"go":                           {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + "if bind() == nil { t.Fail() } }", inGo + "passed\n"},
+		"go skips itself":              {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + `l, err := net.Listen("tcp", "127.0.0.1:PORT"); if l == nil { t.Skip(err) } }`, inGo + "passed\n"},
+		"it skips itself alone too":    {suite.Config{Framework: suite.Unittest, Cases: python}, "test_a.py", bindsInPython + "        self.skipTest('the camera is busy')\n", inPython + "skipped\n"},
 		"go ends its program":          {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + "if bind() == nil { log.Fatal() } }", inGo + "passed\n"},
 		"go said so before":            {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", strings.Replace(bindsInGo, "before = true", "before = bind() != nil", 1) + "}", inGo + "passed\n"},
 		"go fails alone too":           {suite.Config{Framework: suite.Go, Cases: ids(".::Test1")}, "a_test.go", bindsInGo + "}\nfunc TestMain(m *testing.M) { m.Run(); log.Fatal(`address in use`) }", ".::Test1 passed\n.:: error\n"},

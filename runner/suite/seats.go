@@ -88,6 +88,9 @@ func (s *seat) join() bool {
 // alone reports whether the program may run with no other. It is asked until it may; meanwhile no others join.
 func (s *seat) alone() bool { return s.take(0, 0) && (s.held == nil || !s.others(0)) }
 
+// awaited reports whether another program waits for the end of this one, to run alone.
+func (s *seat) awaited() bool { return s.number > 0 && s.taken(0, 0) }
+
 // shares reports whether another program beside this one has bound one of some ports; for the port 0, whether there is another.
 // This one may have left its seat.
 func (s *seat) shares(ports ...int) bool { return s.number > 0 && len(ports) > 0 && s.others(ports...) }

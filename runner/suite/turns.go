@@ -20,6 +20,7 @@ import (
 const (
 	crowdsMost   = 64      // suites of which it is remembered that they take turns, while none of their programs runs
 	searchedMax  = 1 << 20 // bytes at the end of a program's output in which a failure is looked into
+	reasonMax    = 200     // bytes of the reason of a skip that are looked into
 	portWordsMax = 80      // bytes after the word "port" that may say that it is taken
 
 	nextPortWithin = 100 * time.Millisecond // an interpreter that looks for a free port tries the next
@@ -40,6 +41,15 @@ func inUse(text string) bool {
 		}
 	}
 	return false
+}
+
+// held is how the reason of a skip says that another has a device or a lock.
+var held = regexp.MustCompile(`\b(is|are|device|resource|gpu|port) (busy|locked|held)\b|\bin use\b|already running|by another (process|instance)|not (acquire|get) .{0,20}lock`)
+
+// yields reports whether a test has skipped itself for what another program may have.
+func yields(reason string) bool {
+	reason, _, _ = strings.Cut(reason, "\n")
+	return inUse(reason) || held.MatchString(strings.ToLower(reason[:min(len(reason), reasonMax)]))
 }
 
 // Turns knows which test programs of each suite run on a worker, and asks for those of others on its machine. They run side by
@@ -140,9 +150,19 @@ func (t *turn) crowded() bool {
 	}
 	t.of.mu.Lock()
 	defer t.of.mu.Unlock()
-	t.met(t.seat.shares(0))
+	t.met(t.seat.awaited() || t.seat.shares(0))
 	t.crowd.single = t.crowd.single || t.company
 	return t.company
+}
+
+// disturbed reports whether the program has bound a fixed port that another has too, or may have had before it gave way.
+func (t *turn) disturbed() bool {
+	if len(t.seat.bound) == 0 || t.seat.number == 0 {
+		return false
+	}
+	t.of.mu.Lock()
+	defer t.of.mu.Unlock()
+	return t.crowd.single || t.seat.awaited() || t.seat.shares(t.seat.bound...)
 }
 
 // reach takes in that the program has connected to a port. Word of who has bound that may come a moment later.
@@ -212,7 +232,7 @@ func (c *chunk) portTaken() {
 	}
 	c.turn.clashed = true
 	c.turn.mark(fmt.Append(nil, c.verdicts()))
-	const text = "a port was in use while several programs of the suite ran on this machine: they take turns, and this one runs again"
+	const text = "a port or a device was in use while several programs of the suite ran on this machine: they take turns, and this one runs again"
 	c.a.Output.Write(output.Stderr, []byte("\n[labmesh: "+text+"]\n"))
 	c.warn(text)
 }
@@ -227,7 +247,8 @@ func (c *chunk) clashed() bool {
 func (c *chunk) clashes(v verdict) bool {
 	t := c.turn
 	intruded := t.intruded || t.seat.shares(t.reached...)
-	if t.reached, t.intruded, t.suspect = nil, false, t.suspect || intruded; intruded && v.verdict == labmesh.TestSkipped {
+	t.reached, t.intruded, t.suspect = nil, false, t.suspect || intruded
+	if v.verdict == labmesh.TestSkipped && (intruded || t.of != nil && yields(v.message)) {
 		c.portTaken()
 	}
 	if v.verdict.Bad() && t.of != nil {
@@ -236,7 +257,7 @@ func (c *chunk) clashes(v verdict) bool {
 			t.suspect = t.suspect || size > t.searched[i] && inUse(c.printedSince(s, t.searched[i], searchedMax))
 			t.searched[i] = size
 		}
-		if t.suspect || inUse(v.message) || t.seat.shares(t.seat.bound...) {
+		if t.suspect || inUse(v.message) || t.disturbed() {
 			c.portTaken()
 		}
 	}

@@ -29,7 +29,7 @@ func TestOneWhoIsToRunAloneWaitsForOthersAndKeepsThemOut(t *testing.T) {
 	id := rand.Text()
 	first, single, late, stranger := seat{suite: id}, seat{suite: id}, seat{suite: id}, seat{suite: id + "2"}
 	defer stranger.leave()
-	if !first.join() || first.shares(0) || single.alone() || late.join() || late.alone() || !stranger.join() {
+	if !first.join() || first.shares(0) || first.awaited() || single.alone() || !first.awaited() || late.join() || late.alone() || !stranger.join() {
 		t.Fatal("beside the first")
 	}
 	if first.leave(); !single.alone() || late.alone() {
