@@ -185,7 +185,9 @@ func TestToWatchPortsChangesNothingElse(t *testing.T) {
 	needPytest(t)
 	const test = "import unittest, socket\nclass T(unittest.TestCase):\n    def test_a(self): "
 	for name, tree := range map[string]map[string]string{
-		"its own":  {"socket.py": "mine = True\n", "test_a.py": test + "assert socket.mine\n"},
+		"its own": {"socket.py": "mine = True\n", "test_a.py": test + "assert socket.mine\n"},
+		"a traceback": {"test_a.py": test + "\n        try: socket.socket().connect(('127.0.0.1', 0))\n" +
+			"        except OSError as e: assert not e.__traceback__.tb_next or __import__('sys').version_info < (3, 11)\n"},
 		"Python's": {"test_a.py": test + "assert socket.socket.bind.__doc__; self.assertRaises(TypeError, socket.socket().bind, address=('127.0.0.1', 0))\n"},
 	} {
 		if c := runChunk(t, tree, suite.Config{Framework: suite.Unittest, Cases: ids("test_a.py::T::test_a")}); !c.outcome.OK {

@@ -304,7 +304,11 @@ def watch_ports(events: Events) -> bool:
         @wraps(connect)
         def connects(self: object, *args: object, **named: object) -> object:
             __tracebackhide__ = True
-            failed, port = connect(self, *args, **named), port_of(args)
+            try:
+                failed, port = connect(self, *args, **named), port_of(args)
+            except OSError as e:
+                e.__traceback__ = None  # from Python 3.11 on it is without this frame then
+                raise
             if not failed and port and port not in had and port not in reached and str(args[0][0]).startswith(THIS_MACHINE):  # type: ignore[index]
                 reached.add(port)
                 events.write("reached", port=port)
