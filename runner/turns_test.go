@@ -282,3 +282,34 @@ func TestWhoReachesThePortOfAnotherInterpreterRunsAgain(t *testing.T) {
 		})
 	}
 }
+
+// TestWhoLosesTheServerOfAnotherInterpreterRunsAgain: its own could not start, and nobody has heard of that.
+func TestWhoLosesTheServerOfAnotherInterpreterRunsAgain(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS != "linux" {
+		t.Skip("there are no abstract sockets")
+	}
+	const test = `import os, socket, subprocess, sys, time, unittest
+def wait(name):
+    while not os.path.exists("SHARED/" + name): time.sleep(0.01)
+def say(name):
+    time.sleep(0.5); open("SHARED/" + name, "w").close()
+class T(unittest.TestCase):
+    def setUp(self):
+        self.server = subprocess.Popen([sys.executable, "-m", "http.server", "-b", "127.0.0.1", "PORT"], stderr=subprocess.DEVNULL)
+        self.addCleanup(self.server.kill)
+        while socket.socket().connect_ex(("127.0.0.1", PORT)): time.sleep(0.01)
+    def test_a(self): `
+	b, shared := newBed(t), t.TempDir()
+	fill := strings.NewReplacer("PORT", freePort(t), "SHARED", shared).Replace
+	conf := suite.Config{Suite: rand.Text(), Framework: suite.Unittest, Cases: ids("test_a.py::T::test_a")}
+	first := b.attempt(t, map[string]string{"test_a.py": fill(test + `say("up"); wait("met"); self.server.kill(); say("down")`)}, conf)
+	second := b.attempt(t, map[string]string{"test_a.py": fill(test +
+		`os.path.exists("SHARED/met") or self.server.wait(); say("met"); wait("down"); socket.create_connection(("127.0.0.1", PORT))`)}, conf)
+	ended := make(chan chunk)
+	go func() { ended <- b.run(t, first) }()
+	until(t, func() bool { _, err := os.Stat(filepath.Join(shared, "up")); return err == nil })
+	if got, other := b.run(t, second), <-ended; !other.outcome.OK || !got.outcome.OK || !strings.Contains(string(got.outcome.Result), "take turns") {
+		t.Errorf("%+v %+v", other.cases, got.cases)
+	}
+}

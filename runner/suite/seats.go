@@ -13,7 +13,7 @@ import (
 
 // Several workers may run on one machine, and share its ports. Their programs know of one another by seats: abstract sockets of Linux,
 // which have the same reach as ports, and go with their process. Seat 0 is for a program that is to run alone. Each seat has one more
-// socket for each fixed port that its program has bound.
+// socket for each fixed port that its program has bound, and by its negative number for each that it has reached.
 
 const (
 	seatsMax     = 256
@@ -58,13 +58,17 @@ func (s *seat) take(first, last int) bool {
 	return false
 }
 
-// claim lets others know that the program has bound a port.
+// claim lets others know that the program has bound a port, or reached it.
 func (s *seat) claim(port int) {
-	if s.held == nil || len(s.bound) == portsMax {
+	if s.held == nil || len(s.bound) == portsMax || port < 0 && len(s.held) > portsMax {
 		return
 	}
-	if conn, err := net.ListenUnixgram("unixgram", s.address(s.number, port)); err == nil {
-		s.held[port], s.bound = conn, append(s.bound, port)
+	conn, err := net.ListenUnixgram("unixgram", s.address(s.number, port))
+	if err != nil {
+		return
+	}
+	if s.held[port] = conn; port > 0 {
+		s.bound = append(s.bound, port)
 	}
 }
 
@@ -91,7 +95,7 @@ func (s *seat) alone() bool { return s.take(0, 0) && (s.held == nil || !s.others
 // awaited reports whether another program waits for the end of this one, to run alone.
 func (s *seat) awaited() bool { return s.number > 0 && s.taken(0, 0) }
 
-// shares reports whether another program beside this one has bound one of some ports; for the port 0, whether there is another.
+// shares reports whether another program beside this one has claimed one of some ports; for the port 0, whether there is another.
 // This one may have left its seat.
 func (s *seat) shares(ports ...int) bool { return s.number > 0 && len(ports) > 0 && s.others(ports...) }
 

@@ -43,6 +43,9 @@ func inUse(text string) bool {
 	return false
 }
 
+// serverGone is how a test fails whose server has ended.
+var serverGone = regexp.MustCompile(`Connection ?(refused|reset|RefusedError|ResetError)|RemoteDisconnected`)
+
 // held is how the reason of a skip says that another has a device or a lock.
 var held = regexp.MustCompile(`\b(is|are|device|resource|gpu|port) (busy|locked|held)\b|\bin use\b|already running|by another (process|instance)|not (acquire|get) .{0,20}lock`)
 
@@ -78,6 +81,7 @@ type turn struct {
 	suspect  bool      // it has printed that a port is in use
 	reached  []int     // ports that it has connected to since its last verdict
 	intruded bool      // one of them is another program's
+	common   bool      // it talks to a server that another program talks to, and may have started
 	refused  time.Time // when there was word that it could not bind one, while it may still try the next
 	clashed  bool      // it is to run again, and what it says from here on does not count
 
@@ -150,7 +154,7 @@ func (t *turn) crowded() bool {
 	}
 	t.of.mu.Lock()
 	defer t.of.mu.Unlock()
-	t.met(t.seat.awaited() || t.seat.shares(0))
+	t.met(t.common || t.seat.awaited() || t.seat.shares(0))
 	t.crowd.single = t.crowd.single || t.company
 	return t.company
 }
@@ -165,11 +169,19 @@ func (t *turn) disturbed() bool {
 	return t.crowd.single || t.seat.awaited() || t.seat.shares(t.seat.bound...)
 }
 
-// reach takes in that the program has connected to a port. Word of who has bound that may come a moment later.
+// reach takes in that the program has connected to a port.
 func (t *turn) reach(port int) {
 	if len(t.reached) < portsMax {
-		t.reached, t.intruded = append(t.reached, port), t.intruded || t.seat.shares(port)
+		t.seat.claim(-port)
+		t.reached = append(t.reached, port)
+		t.lookAt(port)
 	}
+}
+
+// lookAt notes who else has a port that the program has reached. Word of that may come a moment later, so it is done again at its next verdict.
+func (t *turn) lookAt(port int) {
+	t.intruded = t.intruded || t.seat.shares(port)
+	t.common = t.common || t.intruded || t.seat.shares(-port)
 }
 
 // await returns when the program of this name may run, or false when ctx has ended. Its turn is to be ended then.
@@ -246,7 +258,10 @@ func (c *chunk) clashed() bool {
 // could not start may have said so long before: tests talk to that of the other program until it ends.
 func (c *chunk) clashes(v verdict) bool {
 	t := c.turn
-	intruded := t.intruded || t.seat.shares(t.reached...)
+	for _, port := range t.reached {
+		t.lookAt(port)
+	}
+	intruded := t.intruded
 	t.reached, t.intruded, t.suspect = nil, false, t.suspect || intruded
 	if v.verdict == labmesh.TestSkipped && (intruded || t.of != nil && yields(v.message)) {
 		c.portTaken()
@@ -257,7 +272,7 @@ func (c *chunk) clashes(v verdict) bool {
 			t.suspect = t.suspect || size > t.searched[i] && inUse(c.printedSince(s, t.searched[i], searchedMax))
 			t.searched[i] = size
 		}
-		if t.suspect || inUse(v.message) || t.disturbed() {
+		if t.suspect || inUse(v.message) || t.disturbed() || t.common && serverGone.MatchString(v.message) {
 			c.portTaken()
 		}
 	}

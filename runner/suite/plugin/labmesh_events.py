@@ -316,9 +316,10 @@ def watch_ports(events: Events) -> bool:
 
         return connects
 
-    for wrapper in (bind, *(watched(getattr(sockets, name)) for name in ("connect", "connect_ex") if name not in vars(sockets))):
+    wrappers = {name: watched(getattr(sockets, name)) for name in ("connect", "connect_ex") if name not in vars(sockets)}
+    for name, wrapper in dict(wrappers, bind=bind).items():
         wrapper.__module__ = "socket"  # where pickle looks for it
-        setattr(sockets, wrapper.__name__, wrapper)
+        setattr(sockets, name, wrapper)
     return True
 
 
