@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http/httptest"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/must"
 	_ "github.com/labmesh/labmesh/internal/onecore"
 )
 
@@ -171,4 +173,40 @@ func TestManyViewersAreWrittenToSeldom(t *testing.T) {
 		leave()
 		watching.Wait()
 	})
+}
+
+// slowFeed begins to follow only when it is told to, as on a busy machine.
+type slowFeed struct {
+	*feed
+	begin chan struct{}
+}
+
+func (f slowFeed) Events(ctx context.Context, after EventID, send func(labmesh.Event) error) error {
+	if <-f.begin; after == (EventID{}) {
+		after = f.LastEvent()
+	}
+	return f.feed.Events(ctx, after, send)
+}
+
+// TestWhoHasTheHeaderMissesNoEvent: a client that waits for a task asks for it then, and not again.
+func TestWhoHasTheHeaderMissesNoEvent(t *testing.T) {
+	t.Parallel()
+	f := slowFeed{&feed{fake: newFake(), more: make(chan struct{})}, make(chan struct{})}
+	url, _, _ := serve(t, f.fake, func(c *Config) { c.Service = f })
+	b := bufio.NewReader(openURL(t, url+"/api/events").Body)
+	f.happen(event(2, 0))
+	close(f.begin)
+	for f.followers.Load() == 0 {
+		runtime.Gosched()
+	}
+	f.happen(event(3, 0))
+	for {
+		line := must.Get(b.ReadString('\n'))(t)
+		if id, is := strings.CutPrefix(line, "id: "); is {
+			if id != "2-0\n" {
+				t.Error("the first is", id)
+			}
+			return
+		}
+	}
 }

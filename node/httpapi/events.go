@@ -154,7 +154,11 @@ func (s *eventStream) alone(all *audience) error {
 			return err
 		}
 	}
-	go q.fill(s.api.mesh, s.at)
+	from := s.at
+	if from == (EventID{}) { // not in the goroutine: who has the header asks for what was before, and counts on hearing the rest
+		from = s.api.mesh.LastEvent()
+	}
+	go q.fill(s.api.mesh, from)
 	defer func() {
 		cancel()
 		<-q.ended

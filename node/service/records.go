@@ -47,12 +47,17 @@ func (s *Records) Events(ctx context.Context, after httpapi.EventID, send func(l
 	})
 }
 
-// LastEvent is the place of the newest event, or where none is remembered that of all that was applied.
+// LastEvent is the place of the newest event that the view holds, or where none is remembered that of all that was applied.
 func (s *Records) LastEvent() httpapi.EventID {
-	if newest := s.ledger.LastEvent(); newest != (store.Position{}) {
+	return heldBy(s.ledger.LastEvent(), s.log.View().Index())
+}
+
+// heldBy is the newest event of the ledger, unless that is ahead of the view: whoever began after it, and asked then, would never learn of it.
+func heldBy(newest store.Position, view uint64) httpapi.EventID {
+	if newest != (store.Position{}) && newest.Index <= view {
 		return httpapi.EventID(newest)
 	}
-	return httpapi.EventID{Index: s.log.View().Index(), N: math.MaxInt32}
+	return httpapi.EventID{Index: view, N: math.MaxInt32}
 }
 
 // Query answers SQL on the ledger and on what is live.
