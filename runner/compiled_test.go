@@ -216,6 +216,8 @@ def test_a():
     import lib
     with socket.socket() as s:
         s.bind(("127.0.0.1", 0))
+    with socket.socket(type=socket.SOCK_DGRAM) as s:
+        s.connect(("127.0.0.1", 9))
     sys.settrace(None)
     assert lib.__file__ in seen
     assert not [file for file in seen if "labmesh_" in file and not file.startswith("<")]

@@ -499,12 +499,13 @@ func TestPytestPrintsWithoutEnd(t *testing.T) {
 	}
 	needPytest(t)
 	c := runChunk(t, map[string]string{"test_a.py": `
-import resource, sys
+import re, sys
 def test_prints():
     for _ in range(100): sys.stdout.write("x" * (1 << 20))
     assert 0, "y" * (1 << 20)
 def test_memory():
-    assert resource.getrusage(resource.RUSAGE_SELF).ru_maxrss < 100 << 10
+    if sys.platform == "linux":  # ru_maxrss begins with the memory of the parent
+        assert int(re.search(r"VmHWM:\s*(\d+)", open("/proc/self/status").read())[1]) < 100 << 10
 `}, suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_prints test_a.py::test_memory")})
 	c.want(t, "test_a.py::test_prints", labmesh.TestFailed, "left out here")
 	c.want(t, "test_a.py::test_memory", labmesh.TestPassed, "")

@@ -58,6 +58,8 @@ def clock():
 class Held:
     """A file that stays open: tests may take on another user, or use up the descriptors. Where one has closed it, it is opened again."""
 
+    unseen()
+
     def __init__(self, path: str, flags: int) -> None:
         self._path, self._flags, self._fd, self._which = path, flags, -1, (0, 0)
         with contextlib.suppress(OSError):  # whoever needs it will find out
@@ -79,6 +81,8 @@ class Held:
 
 
 class Events:
+    unseen()  # a test that binds a port has one written
+
     def __init__(self, path):
         self._file = Held(path, os.O_WRONLY | os.O_APPEND | os.O_CREAT)
         self._ports = False  # whether they are watched
@@ -281,6 +285,10 @@ def watch_ports(events: Events) -> bool:
     plain, name_of, had, refused = sockets.bind, sockets.getsockname, set(), {}  # the last port, by thread
     reached = set()
 
+    def port_of(args: tuple) -> "int | None":
+        """That of the address among the arguments of bind or connect."""
+        return args[0][1] if args and isinstance(args[0], tuple) and len(args[0]) > 1 and isinstance(args[0][1], int) else None
+
     @wraps(plain)
     def bind(self: object, *args: object, **named: object) -> None:
         __tracebackhide__ = True
@@ -321,11 +329,6 @@ def watch_ports(events: Events) -> bool:
         wrapper.__module__ = "socket"  # where pickle looks for it
         setattr(sockets, name, wrapper)
     return True
-
-
-def port_of(args: tuple) -> "int | None":
-    """That of the address among the arguments of bind or connect."""
-    return args[0][1] if args and isinstance(args[0], tuple) and len(args[0]) > 1 and isinstance(args[0][1], int) else None
 
 
 def as_read(name):
