@@ -103,6 +103,10 @@ func SearchPaths() []string {
 // tests, and gets back the tests that are not here. Of a command it says that another worker is to try one that cannot start here.
 const OthersVariable = "MESH_TEST_OTHERS"
 
+// GiveWayVariable, in the env of a task with Python tests, lets it end where it would wait for its turn at a port. Its result says
+// gave_way then, and whoever runs the suite has all its tests that did not fail run again.
+const GiveWayVariable = "MESH_TEST_GIVE_WAY"
+
 // Share is a part of a suite that follows from the ids of its cases alone: in part
 // Part of Parts, counted from 0, are those whose CRC-32 (IEEE) leaves that remainder.
 type Share struct {

@@ -139,6 +139,44 @@ func TestProgramsThatNeedOnePortTakeTurns(t *testing.T) {
 	}
 }
 
+// TestAChunkThatMayGivesWay: it ends while the other program has the port, unless nobody would miss a case of it.
+func TestAChunkThatMayGivesWay(t *testing.T) {
+	t.Parallel()
+	const hidden = "        assert 'MESH_TEST_GIVE_WAY' not in __import__('os').environ\n"
+	for name, c := range map[string]struct {
+		try     int
+		text    string
+		gaveWay bool
+	}{
+		"in a test":             {1, "        bind().close()\n", true},
+		"in a retry":            {2, "        bind().close()\n" + hidden, false},
+		"as a file is imported": {1, hidden + "bind()\n", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b, shared, id := newBed(t), t.TempDir(), rand.Text()
+			fill := strings.NewReplacer("PORT", freePort(t), "SHARED", shared).Replace
+			holder := b.attempt(t, map[string]string{"holds": fill(holdsPort)}, suite.Config{Suite: id, Framework: suite.Command, Command: ids("{file} {junit}"), Files: ids("holds")})
+			a := b.attempt(t, map[string]string{"test_a.py": fill(bindsInPython + c.text)},
+				suite.Config{Suite: id, Framework: suite.Unittest, Try: c.try, Cases: ids("test_a.py::T::test_1 test_a.py::T::test_2 test_a.py::T::test_3")})
+			a.Task.Spec.Env = map[string]string{labmesh.GiveWayVariable: "1"}
+			held, ended := make(chan chunk), make(chan chunk, 1)
+			go func() { held <- b.run(t, holder) }()
+			until(t, func() bool { _, err := os.Stat(filepath.Join(shared, "held")); return err == nil })
+			go func() { ended <- b.run(t, a) }()
+			until(t, func() bool {
+				return strings.Contains(a.Output.Excerpt(output.Stderr).Text, "they take turns") && (!c.gaveWay || len(ended) > 0)
+			})
+			must.Do(t, os.WriteFile(filepath.Join(shared, "seen"), nil, 0o600))
+			<-held
+			got := <-ended
+			if strings.Contains(string(got.outcome.Result), `"gave_way":true`) != c.gaveWay || strings.Contains(got.verdicts(), "test_3 passed") == c.gaveWay {
+				t.Errorf("%s%s", got.verdicts(), got.outcome.Result)
+			}
+		})
+	}
+}
+
 // TestWhoCountsUpToAFreePortNeedsNoTurn: it runs to its end while the other program has the first.
 func TestWhoCountsUpToAFreePortNeedsNoTurn(t *testing.T) {
 	t.Parallel()

@@ -451,6 +451,24 @@ func TestAnIdleInterpreterMakesRoomForAChunkThatWaits(t *testing.T) {
 	}
 }
 
+// TestAnIdleInterpreterDoesNotKeepAnotherFromItsTurn: both have begun when their worker is left with one slot.
+func TestAnIdleInterpreterDoesNotKeepAnotherFromItsTurn(t *testing.T) {
+	t.Parallel()
+	for slots, want := range map[int]bool{1: true, 2: false} {
+		q := suite.New(casesOf("a", "b", "c"), suite.Options{Divisible: true})
+		q.SetWorkers([]suite.Worker{{ID: "w1", Slots: slots, Speed: 1}})
+		shares := suite.Openings(2, 100, 0, false)
+		q.Started(q.Opened("w1", shares[0], start).ID, start)
+		idle := q.Opened("w1", shares[1], start)
+		q.Started(idle.ID, start)
+		if got := slices.ContainsFunc(q.Next(start.Add(time.Second)), func(o suite.Order) bool {
+			return o.Release == idle.ID && slices.Equal(o.Cases, []string{labmesh.NothingMore})
+		}); got != want {
+			t.Errorf("%d slots: dismissed is %v", slots, got)
+		}
+	}
+}
+
 // TestOneAtATimeIsOneChunk: the slots that must stay idle take nothing from it.
 func TestOneAtATimeIsOneChunk(t *testing.T) {
 	t.Parallel()

@@ -118,14 +118,14 @@ func (r rebalance) stuck(c *chunk) bool {
 }
 
 // yield ends interpreters that wait for more cases while a chunk waits for a slot of their worker. Other tasks have the
-// other slots: two suites could each hold one, idle, and wait for the other's.
+// other slots: two suites could each hold one, idle, and wait for the other's. Nor may one keep another from its turn.
 func (r rebalance) yield() (orders []Order) {
 	waits := map[*worker]bool{}
 	for _, c := range r.q.out.chunks {
 		waits[c.worker] = waits[c.worker] || c.started.IsZero() && !c.recalled && r.now.Sub(c.handed) >= balanceAfter
 	}
 	for _, id := range r.q.out.ids() {
-		if c := r.q.out.chunks[id]; waits[c.worker] && c.mayWait() && c.asked.IsZero() {
+		if c := r.q.out.chunks[id]; c.mayWait() && c.asked.IsZero() && (waits[c.worker] || c.worker.slots == 1 && r.q.out.begun(c.worker) > 1) {
 			orders = append(orders, c.dismiss())
 		}
 	}

@@ -225,6 +225,7 @@ const (
 	FlagThrottled       = now.FlagThrottled
 	FlagTruncated       = now.FlagTruncated
 	FlagUnstable        = now.FlagUnstable
+	GiveWayVariable     = now.GiveWayVariable
 	GraceMax            = now.GraceMax
 	HomeVariable        = now.HomeVariable
 	InfraRetriesMax     = now.InfraRetriesMax

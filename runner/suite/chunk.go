@@ -73,6 +73,7 @@ type chunk struct {
 // remarks are what the result of a chunk says besides verdicts.
 type remarks struct {
 	warnings     []string // each once
+	gaveWay      bool     // see [labmesh.GiveWayVariable]
 	summaryError string   // it counts if no other chunk of the suite has a test that passed either
 }
 
@@ -224,6 +225,7 @@ type result struct {
 	Starts    starts    `json:"starts,omitempty"`
 	Shared    float64   `json:"shared_seconds,omitempty"`
 	Absent    []string  `json:"absent,omitempty"` // of those that did not run: there are none of these names here
+	GaveWay   bool      `json:"gave_way,omitempty"`
 	Warnings  []string  `json:"warnings,omitempty"`
 	Summary   string    `json:"summary_error,omitempty"`
 	NotRun    []string  `json:"not_run"`
@@ -243,7 +245,7 @@ const notRunBytesMax = labmesh.ResultBytesMax / 8
 func (c *chunk) outcome(ctx context.Context) labmesh.Outcome {
 	n := c.counts
 	r := result{Framework: c.conf.Framework, Passed: n[labmesh.TestPassed], Failed: n[labmesh.TestFailed], Errors: n[labmesh.TestError], Skipped: n[labmesh.TestSkipped],
-		XFailed: n[labmesh.TestXFailed], XPassed: n[labmesh.TestXPassed], Crashed: n[labmesh.TestCrashed], Timeouts: n[labmesh.TestTimeout], Released: len(c.released), Warnings: c.warnings, Summary: c.summaryError, Starts: c.starts, Shared: c.shared, NotRun: []string{}}
+		XFailed: n[labmesh.TestXFailed], XPassed: n[labmesh.TestXPassed], Crashed: n[labmesh.TestCrashed], Timeouts: n[labmesh.TestTimeout], Released: len(c.released), GaveWay: c.gaveWay, Warnings: c.warnings, Summary: c.summaryError, Starts: c.starts, Shared: c.shared, NotRun: []string{}}
 	size := 0
 	for i, id := range slices.Concat(c.absent, c.open()) {
 		if size += len(id) + 4; size > notRunBytesMax {

@@ -113,7 +113,7 @@ func (c *pyChunk) run(ctx context.Context) (o labmesh.Outcome, err error) {
 			return labmesh.Outcome{Cause: labmesh.CauseDisk, Error: full.Error(), Result: c.outcome(ctx).Result}, nil
 		}
 		more := c.clashed() || s.conclude(exit, err)
-		if !more && !c.clashed() { // its end may be what tells of the port
+		if c.gaveWay = c.givesWay(s); c.gaveWay || !more && !c.clashed() { // its end may be what tells of the port
 			return c.outcome(ctx), nil
 		}
 	}

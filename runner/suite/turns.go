@@ -237,6 +237,12 @@ func (c *pyChunk) followPort(kind string) {
 	}
 }
 
+// givesWay reports whether the chunk ends in place of running an interpreter again. Whoever runs the suite must know that it has
+// cases left, and be able to hand these to others.
+func (c *pyChunk) givesWay(s *session) bool {
+	return c.clashed() && c.a.Task.Spec.Env[labmesh.GiveWayVariable] != "" && s.found.whole && c.conf.Try <= 1 && len(c.conf.Places) == 0 && len(c.open()) > 0
+}
+
 // portTaken takes in that the program at hand found a port in use.
 func (c *chunk) portTaken() {
 	if c.turn.clashed || c.turn.marked != nil || !c.turn.crowded() {

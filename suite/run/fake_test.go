@@ -63,6 +63,7 @@ type fakeMachine struct {
 	unable    labmesh.Cause     // by which all its tasks end
 	mended    time.Time         // when that is over; zero for never
 	skips     map[string]string // reasons, by the ids of tests
+	clashes   string            // the test at which a chunk gives way, if it may
 }
 
 type fakeTask struct {
@@ -247,6 +248,11 @@ func (m *fakeMesh) run(t *fakeTask, s labmesh.Spec) {
 			break
 		}
 		id := t.cases[i]
+		if id == m.machines[w].clashes && s.Env[labmesh.GiveWayVariable] != "" {
+			t.Result = json.RawMessage(`{"gave_way":true}`)
+			m.mu.Unlock()
+			break
+		}
 		absent := c.Files == nil && !strings.Contains(m.collected+m.also[w], strconv.Quote(id))
 		if _, placed := c.Places[id]; m.chance && !placed {
 			absent = true

@@ -75,8 +75,10 @@ func (r *runner) ended(t *task, info api.Task, message string, cause labmesh.Cau
 	} else if r.inVain(cause, t) {
 		r.queue.Stop(message)
 	}
+	var left remains
 	if end.Started && (end.OK || cause == labmesh.CauseExit) && r.queue.Left(t.chunk.ID) > 0 {
-		end.Absent, end.MoreAbsent = r.link.absent(t.id)
+		left = r.link.remains(t.id)
+		end.Absent, end.MoreAbsent = left.Absent, left.moreAbsent()
 	}
 	src := suite.Source{Task: t.id, Attempt: info.Attempts, Worker: labmesh.WorkerID(info.Worker)}
 	if cause == labmesh.CauseDisk {
@@ -89,16 +91,21 @@ func (r *runner) ended(t *task, info api.Task, message string, cause labmesh.Cau
 		end = suite.End{Cause: labmesh.CausePreempted} // that counts against no test
 		r.queue.SetWorkers(r.others.workers())
 	}
+	if left.GaveWay { // all of it again: what came before may be what has the port
+		end.OK, end.Cause, end.Void = false, labmesh.CausePreempted, r.queue.Stopped() == ""
+		r.fleet.single.add(t.chunk.Worker, r.fleet)
+		r.queue.SetWorkers(r.others.workers())
+	}
 	t.spare = t.spare && r.queue.Left(t.chunk.ID) == 0 // else it was stopped in its first test
 	repeated := filesLost && r.repeats(t.chunk)
 	r.queue.Ended(t.chunk.ID, src, end, time.Now())
 	delete(r.chunks, t.id)
-	if replaced := repeated || end.Void && (!t.failed || r.cfg.Retries > 0); end.Started && !replaced && !t.spare {
+	if replaced := repeated || end.Void && r.cfg.Outputs && (!t.failed || r.cfg.Retries > 0); end.Started && !replaced && !t.spare {
 		s := r.shares[src.Worker]
 		s.Chunks++
 		r.shares[src.Worker] = s
 		one := Ran{Source: src, Chunk: t.chunk.ID}
-		if !end.OK && cause != labmesh.CauseExit && cause != labmesh.CauseCancelled {
+		if info.Status != labmesh.Completed && cause != labmesh.CauseExit && cause != labmesh.CauseCancelled {
 			one.Error = message
 		}
 		r.ran = append(r.ran, one)

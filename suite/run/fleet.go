@@ -24,9 +24,10 @@ type fleet struct {
 	busy   map[labmesh.WorkerID]int  // 1 where other tasks have all slots
 	frees  map[labmesh.WorkerID]bool // a slot is free, or may be soon: its task has only just begun
 	able   map[labmesh.WorkerID]bool // true of those that have collected or run tests, false of those that could not begin
-	full   []fullDisk                // each time that a task ended for that
-	why    string                    // why there is none
-	fitted time.Time                 // when there last was one
+	single single
+	full   []fullDisk // each time that a task ended for that
+	why    string     // why there is none
+	fitted time.Time  // when there last was one
 	asked  time.Time
 	asking bool
 	news   chan census
@@ -134,6 +135,7 @@ func (f *fleet) take(c census) {
 			reasons = append(reasons, w.Hostname+": "+fit.why)
 		}
 	}
+	f.single.narrow(f.usable)
 	f.hope()
 	f.dropUnable()
 	f.why = ""

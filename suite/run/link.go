@@ -153,17 +153,23 @@ func (l *link) again(try func() error) error {
 	}
 }
 
-// absent lists the cases that a chunk left because it has none of these names, and reports whether that list is cut off.
-func (l *link) absent(id labmesh.TaskID) (cases []string, more bool) {
-	var result struct {
-		Absent []string `json:"absent"`
-		NotRun []string `json:"not_run"` // begins with those
-		More   int      `json:"not_run_more"`
-	}
+// remains is what the result of a chunk says of the cases that it has not run.
+type remains struct {
+	Absent  []string `json:"absent"`  // it has none of these names
+	NotRun  []string `json:"not_run"` // begins with those
+	More    int      `json:"not_run_more"`
+	GaveWay bool     `json:"gave_way"` // see [labmesh.GiveWayVariable]
+}
+
+// moreAbsent reports whether the list of absent cases is cut off.
+func (r *remains) moreAbsent() bool { return r.More > 0 && len(r.NotRun) == len(r.Absent) }
+
+// remains reads why a chunk has left cases.
+func (l *link) remains(id labmesh.TaskID) (result remains) {
 	if detail, err := l.cfg.Mesh.Task(l.work, id); err == nil {
 		_ = json.Unmarshal(detail.Result, &result) // an older node says nothing of it
 	}
-	return result.Absent, result.More > 0 && len(result.NotRun) == len(result.Absent)
+	return result
 }
 
 // listOf reads what an opening has found, once it has.

@@ -86,7 +86,7 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 			}
 		})
 	}
-	f := &fleet{link: l, fitted: l.began, fits: map[labmesh.WorkerID]fit{}, heard: map[labmesh.WorkerID]int{}, able: map[labmesh.WorkerID]bool{}}
+	f := &fleet{link: l, fitted: l.began, fits: map[labmesh.WorkerID]fit{}, heard: map[labmesh.WorkerID]int{}, able: map[labmesh.WorkerID]bool{}, single: single{}}
 	o := &others{link: l, fleet: f, news: make(chan listed, askedMost), asked: map[labmesh.WorkerID]labmesh.TaskID{}, begun: map[labmesh.WorkerID]bool{}}
 	r := &runner{
 		cfg: &cfg, link: l, fleet: f, others: o, collector: &collector{link: l, earlier: &earlierRuns{link: l}, fleet: f, others: o, tells: make(chan *told)},

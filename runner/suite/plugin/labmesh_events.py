@@ -450,6 +450,7 @@ def share_cores(threads: str) -> None:
 def enter() -> None:
     """Goes to where the tests begin, and puts that first on the path, as python3 -m does. What was not sent is there, and empty."""
     share_cores(os.environ.pop("MESH_TEST_THREADS", ""))
+    os.environ.pop("MESH_TEST_GIVE_WAY", None)  # it is for the worker
     os.makedirs(start, exist_ok=True)
     os.chdir(start)
     os.environ["PWD"] = start
