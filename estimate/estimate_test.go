@@ -57,3 +57,26 @@ func TestAStartAndAnErrorAreLearned(t *testing.T) {
 		t.Errorf("a start takes %g, the error is %g", start.Seconds, e.Part())
 	}
 }
+
+func TestOneSlowRunIsNoDrift(t *testing.T) {
+	t.Parallel()
+	var d estimate.Drift
+	for _, seconds := range []float64{9, 1, 1} {
+		d.Took(1, seconds)
+	}
+	if d.Late() != 0 || d.Over() != 0 {
+		t.Errorf("late by %v, each by %v", d.Late(), d.Over())
+	}
+	for range 6 {
+		d.Took(1, 3)
+	}
+	if d.Late() != 12 || d.Over() != 2 {
+		t.Errorf("late by %v, each by %v", d.Late(), d.Over())
+	}
+	for range 6 {
+		d.Took(1, 1)
+	}
+	if d.Over() != 0 {
+		t.Errorf("each is still late by %v", d.Over())
+	}
+}

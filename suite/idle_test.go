@@ -73,3 +73,31 @@ func TestNewLongCasesDoNotWaitBehindEachOther(t *testing.T) {
 		}
 	}
 }
+
+// TestAQuickFileThatHasBecomeSlowIsParted: earlier runs know 100 quick cases of each file, and say nothing of today.
+func TestAQuickFileThatHasBecomeSlowIsParted(t *testing.T) {
+	t.Parallel()
+	quick := each(100, 0.002)
+	for name, c := range map[string]struct {
+		today        []float64
+		before, most float64 // seconds of the slow ones, and of all
+	}{
+		"new tests at its end":       {slices.Concat(quick, each(16, 1)), 0, 5},
+		"a few that are very long":   {slices.Concat(quick, each(4, 30)), 0, 36},
+		"new tests at its beginning": {slices.Concat(each(16, 1), quick), 0, 5},
+		"all are slower":             {each(100, 0.2), 0.002, 6},
+		"some are slower":            {slices.Concat(quick, each(32, 1)), 0.002, 9},
+	} {
+		m := afterImports(0.5, 8, true, quick, quick, c.today, quick, quick, quick, quick, quick)
+		var list []suite.Case
+		for _, r := range m.q.Results() {
+			if list = append(list, r.Case); r.Case.Seconds > quick[0] {
+				list[len(list)-1].Seconds = c.before
+			}
+		}
+		m.q = suite.New(list, suite.Options{Divisible: true, Overhead: 0.4, Collection: 0.5})
+		if must.Do(t, m.run()); m.now > c.most {
+			t.Errorf("%s: %.1f s in %d interpreters", name, m.now, len(m.chunks))
+		}
+	}
+}

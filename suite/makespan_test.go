@@ -52,6 +52,7 @@ func BenchmarkMakespan(b *testing.B) {
 		{"one huge test", 20, 400, 60, 0.5, even, 1.2},
 		{"usual", 20, 400, 60, 0.5, even[:3], 0},
 		{"unequal machines", 20, 400, 60, 0.5, uneven, 0},
+		{"a very slow machine", 20, 400, 60, 0.5, []float64{1, 1, 0.1}, 0},
 		{"costly imports", 20, 400, 30, 4, even[:3], 0},
 		{"costly imports, a long test", 20, 400, 30, 4, even[:2], 0.3},
 		{"costly imports, few files", 5, 400, 30, 4, even[:2], 0},

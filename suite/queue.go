@@ -266,15 +266,8 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 	}
 	delete(c.left, it)
 	c.rest -= predicted
-	if mine && it.Case.Seconds <= 0 && tc.Verdict != labmesh.TestSkipped {
-		q.times.Took(it.Case.work(), max(tc.Seconds, 0)*c.worker.Speed())
-		q.backlog.stale = true
-	}
-	if mine && it.sure && tc.Verdict == labmesh.TestPassed {
-		q.errors.Took(predicted, tc.Seconds*c.worker.Speed())
-	}
-	if mine && it.gauge && tc.Verdict == labmesh.TestPassed {
-		c.worker.Ran(predicted, tc.Seconds)
+	if mine && tc.Verdict != labmesh.TestSkipped {
+		q.learn(it, c.worker, predicted, &tc)
 	}
 	if mine && q.skips.passOn(it, run) {
 		return
@@ -287,6 +280,27 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 	}
 	if mine && it.Flaky {
 		q.skips.open = slices.Clone(q.verdicts.items) // some may have been skipped for it
+	}
+}
+
+// gaugeMost is how many times its estimate a case counts with for the speed of a worker: beyond that it is the case that has changed.
+const gaugeMost = 10
+
+// learn takes in how long a case took on a worker, and how many seconds at speed 1 were predicted.
+func (q *Queue) learn(it *item, w *worker, predicted float64, tc *labmesh.TestCase) {
+	seconds := max(tc.Seconds, 0) * w.Speed()
+	if it.file.drift.Took(it.Case.Seconds, seconds); it.file.late() {
+		q.backlog.stale = true
+	}
+	if it.Case.Seconds <= 0 {
+		q.times.Took(it.Case.work(), seconds)
+		q.backlog.stale = true
+	}
+	if it.sure && tc.Verdict == labmesh.TestPassed {
+		q.errors.Took(predicted, seconds)
+	}
+	if usual := cmp.Or(it.Case.Seconds, predicted); it.gauge && tc.Verdict == labmesh.TestPassed {
+		w.Ran(usual, min(seconds, gaugeMost*usual)/w.Speed())
 	}
 }
 

@@ -15,7 +15,30 @@ import (
 const partWorth = 1.0
 
 // file is cases of one file that come one after the other in the suite; of a chained one all, with those of files that are chained to it.
-type file struct{ items []*item }
+type file struct {
+	items []*item
+	known bool // earlier runs had some of them
+	drift estimate.Drift
+}
+
+// late reports whether its cases have taken so much longer than in earlier runs that it is worth parting. A case has no file until it is arranged.
+func (f *file) late() bool { return f != nil && f.drift.Late() >= partWorth }
+
+// over is how many seconds at speed 1 each of its cases is thought to take longer than in earlier runs.
+func (f *file) over() float64 {
+	if !f.late() {
+		return 0
+	}
+	return f.drift.Over()
+}
+
+// ofNew is how long a case of it takes that never ran.
+func (f *file) ofNew(alike estimate.Estimate) estimate.Estimate {
+	if f == nil || !f.known {
+		return alike
+	}
+	return f.drift.OfNew(alike)
+}
 
 // joinFiles tells each case which others are of its file.
 func joinFiles(items []*item) {
@@ -30,6 +53,7 @@ func joinFiles(items []*item) {
 		} else if it.Case.Chained {
 			chained[it.Case.lead()] = it.file
 		}
+		it.file.known = it.file.known || it.Case.Seconds > 0
 	}
 }
 
@@ -59,9 +83,14 @@ func (p *parting) whole(f *file) bool { return f.items[0].Case.Chained || p.shor
 // a file that proves long while it runs can be parted then.
 func (p *parting) short(f *file) bool {
 	total, longest, seen := 0.0, 0.0, 0
+	fresh, freshSeen := 0.0, 0 // of those that are new in this run
 	for _, it := range f.items {
-		if seconds, known := p.took(it); known {
+		seconds, known := p.took(it)
+		if known {
 			total, longest, seen = total+seconds, max(longest, seconds), seen+1
+		}
+		if known && it.Case.Seconds == 0 {
+			fresh, freshSeen = fresh+seconds, freshSeen+1
 		}
 	}
 	if unknown := len(f.items) - seen; unknown > 0 {
@@ -69,9 +98,12 @@ func (p *parting) short(f *file) bool {
 		if seen == 0 {
 			each = p.q.times.Seen(p.q.out.running(0, p.now))
 		}
+		if fresh > longCase {
+			each = max(each, fresh/float64(freshSeen+1))
+		}
 		total, longest = total+each*float64(unknown), max(longest, each)
 	}
-	return total-longest < partWorth
+	return total-longest < partWorth && !f.late()
 }
 
 // took is how many seconds at speed 1 a case took, or has been running for.

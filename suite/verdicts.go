@@ -53,9 +53,9 @@ func (it *item) again() []*item {
 func (it *item) estimate(times *estimate.Times) estimate.Estimate {
 	switch {
 	case it.Case.Seconds > 0:
-		return estimate.Estimate{Seconds: it.Case.Seconds, From: estimate.Own}
+		return estimate.Estimate{Seconds: it.Case.Seconds + it.file.over(), From: estimate.Own}
 	case len(it.Runs) == 0:
-		return times.OfGroup(it.Case.File)
+		return it.file.ofNew(times.OfGroup(it.Case.File))
 	}
 	return times.Of(it.Case.work())
 }
@@ -111,7 +111,7 @@ func (v *verdicts) add(c Case) *item {
 func (v *verdicts) arrange(items []*item) {
 	v.items = items
 	for i, it := range items {
-		it.number, it.bond, it.file = i, 0, &file{[]*item{it}}
+		it.number, it.bond, it.file = i, 0, &file{items: []*item{it}}
 	}
 	if v.opts.Divisible {
 		bind(items, v.opts.Setups)
