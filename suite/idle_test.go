@@ -3,6 +3,7 @@ package suite_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/labmesh/labmesh/internal/must"
@@ -98,6 +99,20 @@ func TestAQuickFileThatHasBecomeSlowIsParted(t *testing.T) {
 		m.q = suite.New(list, suite.Options{Divisible: true, Overhead: 0.4, Collection: 0.5})
 		if must.Do(t, m.run()); m.now > c.most {
 			t.Errorf("%s: %.1f s in %d interpreters", name, m.now, len(m.chunks))
+		}
+	}
+}
+
+// TestCrashesAreSharedOut: each costs the start of an interpreter.
+func TestCrashesAreSharedOut(t *testing.T) {
+	t.Parallel()
+	for _, known := range []bool{false, true} {
+		m := afterImports(2, 8, known, each(100, 0.002), each(40, 0.002))
+		for id := range m.cases {
+			m.cases[id] = truth{seconds: 0.002, crashes: strings.HasPrefix(id, "test_1.py")}
+		}
+		if must.Do(t, m.run()); m.now > 22 {
+			t.Errorf("known %v: %.1f s in %d interpreters", known, m.now, len(m.chunks))
 		}
 	}
 }

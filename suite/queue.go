@@ -283,12 +283,12 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 	}
 }
 
-// gaugeMost is how many times its estimate a case counts with for the speed of a worker: beyond that it is the case that has changed.
-const gaugeMost = 10
-
 // learn takes in how long a case took on a worker, and how many seconds at speed 1 were predicted.
 func (q *Queue) learn(it *item, w *worker, predicted float64, tc *labmesh.TestCase) {
 	seconds := max(tc.Seconds, 0) * w.Speed()
+	if tc.Verdict == labmesh.TestCrashed && q.opts.Divisible {
+		seconds += w.start.Seconds * w.Speed() // of the interpreter that goes on
+	}
 	if it.file.drift.Took(it.Case.Seconds, seconds); it.file.late() {
 		q.backlog.stale = true
 	}
@@ -299,8 +299,8 @@ func (q *Queue) learn(it *item, w *worker, predicted float64, tc *labmesh.TestCa
 	if it.sure && tc.Verdict == labmesh.TestPassed {
 		q.errors.Took(predicted, seconds)
 	}
-	if usual := cmp.Or(it.Case.Seconds, predicted); it.gauge && tc.Verdict == labmesh.TestPassed {
-		w.Ran(usual, min(seconds, gaugeMost*usual)/w.Speed())
+	if it.gauge && tc.Verdict == labmesh.TestPassed {
+		w.Ran(cmp.Or(it.Case.Seconds, predicted), tc.Seconds) // without the drift of its file, which may be that of the worker
 	}
 }
 

@@ -25,15 +25,17 @@ const (
 const historyPatience = 5 * time.Second
 
 // recentTimes asks for the speed of each worker, in rows without a file, and for the usual time of each case. Of two that is the
-// shorter: a case that came first in an interpreter has paid for what others need too.
+// shorter: a case that came first in an interpreter has paid for what others need too. Runs that passed count first, since one
+// that fails may end at once. A run that is 20 times off says nothing of its worker: the test has changed.
 const recentTimes = `WITH recent AS (
-  SELECT file, name, coalesce(parameters, '') AS parameters, worker_id, seconds,
+  SELECT file, name, coalesce(parameters, '') AS parameters, worker_id, seconds, verdict,
     rank() OVER (PARTITION BY hash(file, name, parameters) ORDER BY id DESC) AS n
   FROM test_results WHERE ` + timed + ` AND %s
   QUALIFY n <= %d),
-mid AS (SELECT file, name, parameters, quantile_disc(seconds, 0.5) AS m FROM recent GROUP BY ALL)
+mid AS (SELECT file, name, parameters, coalesce(quantile_disc(seconds, 0.5) FILTER (verdict = 'passed'), quantile_disc(seconds, 0.5)) AS m
+  FROM recent GROUP BY ALL)
 SELECT NULL AS file, worker_id AS name, '' AS parameters, sum(m) / sum(seconds) AS m
-FROM recent JOIN mid USING (file, name, parameters) WHERE seconds >= 0.005 GROUP BY worker_id HAVING count(*) >= %d
+FROM recent JOIN mid USING (file, name, parameters) WHERE seconds >= 0.005 AND seconds BETWEEN m / 20 AND m * 20 GROUP BY worker_id HAVING count(*) >= %d
 UNION ALL SELECT file, name, parameters, m FROM mid`
 
 // lastTimes asks for the time of each case in its newest run.

@@ -82,6 +82,21 @@ func TestATestThatRecentRunsLackHasItsLastTime(t *testing.T) {
 	}
 }
 
+func TestRunsOfATestThatHasChangedSayNothingOfTheWorker(t *testing.T) {
+	t.Parallel()
+	for change, want := range map[string]float64{
+		"verdict = if(seconds > 1, 'failed', 'passed'), seconds = if(seconds > 1, 0.01, 1)": 1,
+		"seconds = if(seconds > 1, 0.01, 1)":                                                0.01,
+	} {
+		runs := oldRuns(t, "main")
+		must.Get(runs.cfg.Mesh.(oldMesh).db.Exec("UPDATE test_results SET " + change))(t)
+		h := runs.askHistory()(oldCases())
+		if got, speed := h.seconds[estimate.Work{Group: "tests/it's.py", Name: "daily"}], h.speeds["w1"]; got != want || speed != 0 && speed != 1 || h.err != nil {
+			t.Errorf("%s: it takes %g s at speed %g: %v", change, got, speed, h.err)
+		}
+	}
+}
+
 func TestAFailureBeforeTheRecentRunsIsFound(t *testing.T) {
 	t.Parallel()
 	for branch, want := range map[string]string{"main": "rare", "work": "daily", "another": "rare"} {
