@@ -54,14 +54,14 @@ func chainedFiles(root string, list []collected) []collected {
 	}
 	defer dir.Close()
 	chained, shared, numbered := map[string]bool{}, map[string][]string{}, numberedFiles(list)
-	steady, draws := map[string]bool{}, pyDrawing{dir, map[string]bool{}}
+	steady, modules := map[string]bool{}, pyModules{dir, map[string]*pyFile{}, map[string]bool{}}
 	across := pyAcross{root: dir, leads: map[string]string{}, places: map[string]string{}}
 	for _, one := range list {
 		if _, known := chained[one.File]; !known && strings.HasSuffix(one.File, ".py") {
 			text := pySource(dir, one.File)
 			file := readPython(text, fixturesIn(dir, path.Dir(one.File), shared))
-			chained[one.File] = file.chained(text) || numbered[one.File] && file.byChance()
-			steady[one.File] = !draws.around(one.File, file)
+			chained[one.File] = file.chained(text) || numbered[one.File] && modules.byChance(one.File, file)
+			steady[one.File] = !modules.draws(one.File, file)
 			across.add(one.File, text, file)
 		}
 	}

@@ -28,56 +28,78 @@ func numberedFiles(list []collected) map[string]bool {
 	return files
 }
 
-// byChance reports whether the file shuffles a list, or makes one of a set, while its tests are collected.
-func (p *pyFile) byChance() bool {
-	return p.collects(func(line string) bool { return pyChance.MatchString(line) && !strings.Contains(line, "sorted(") })
+func pyShuffles(line string) bool {
+	return pyChance.MatchString(line) && !strings.Contains(line, "sorted(")
 }
 
 // draws reports whether the file seems to ask for a number that each interpreter has anew, while its tests are collected.
 func (p *pyFile) draws() bool {
-	return p.collects(func(line string) bool { return !pyImports(line) && pyDraws.MatchString(line) })
+	return p.collects(p, func(line string) bool { return !pyImports(line) && pyDraws.MatchString(line) })
 }
 
-// collects reports whether one of the lines that seem to run while tests are collected is such.
-func (p *pyFile) collects(such func(line string) bool) bool {
+// collects reports whether one of the lines that seem to run while the tests of a file are collected is such.
+func (p *pyFile) collects(tests *pyFile, such func(line string) bool) bool {
 	return slices.ContainsFunc(p.outer, such) || slices.ContainsFunc(p.functions, func(f *pyFunction) bool {
+		calls := func(line string) bool { return !pyImports(line) && (pyNames(line, f.name) || p != tests && strings.Contains(line, "."+f.name+"(")) }
 		return !strings.HasPrefix(f.name, "test") && slices.ContainsFunc(f.lines, such) &&
-			(f.name == "pytest_generate_tests" || slices.ContainsFunc(p.outer, func(line string) bool { return pyNames(line, f.name) }))
+			(f.name == "pytest_generate_tests" || slices.ContainsFunc(p.outer, calls) || slices.ContainsFunc(tests.outer, calls))
 	})
 }
 
-// pyDrawing says by their paths which of the modules below a root draw.
-type pyDrawing struct {
-	root  *os.Root
-	known map[string]bool
+// pyModules reads the modules below a root, each once.
+type pyModules struct {
+	root    *os.Root
+	known   map[string]*pyFile
+	drawing map[string]bool
 }
 
-// around reports whether a file of tests draws, a module beside it that it imports, or a conftest.py above it.
-func (d pyDrawing) around(name string, file *pyFile) bool {
+// draws reports whether a file of tests draws, or a module near it.
+func (m pyModules) draws(name string, file *pyFile) bool {
+	return file.draws() || slices.ContainsFunc(pyNear(name, file), func(other string) bool {
+		if _, known := m.drawing[other]; !known {
+			m.drawing[other] = m.read(other).draws()
+		}
+		return m.drawing[other]
+	})
+}
+
+// byChance reports whether a list is shuffled, or made of a set, while the tests of a file are collected: there, near it, or in a
+// module that it imports by its path from the root.
+func (m pyModules) byChance(name string, file *pyFile) bool {
+	others := pyNear(name, file)
+	for _, dotted := range pyImported(file, " ,()") {
+		others = append(others, strings.ReplaceAll(dotted, ".", "/")+".py")
+	}
+	return file.collects(file, pyShuffles) || slices.ContainsFunc(others, func(other string) bool { return m.read(other).collects(file, pyShuffles) })
+}
+
+func (m pyModules) read(name string) *pyFile {
+	if m.known[name] == nil {
+		m.known[name] = readPython(pySource(m.root, name), nil)
+	}
+	return m.known[name]
+}
+
+// pyNear are the paths that the conftest.py above a file would have, and the modules beside it that it imports.
+func pyNear(name string, file *pyFile) (paths []string) {
 	dir := path.Dir(name)
-	for at := dir; ; at = path.Dir(at) {
-		if d.in(path.Join(at, "conftest.py")) {
-			return true
-		}
-		if at == path.Dir(at) {
-			break
-		}
+	for _, word := range pyImported(file, " .,()") {
+		paths = append(paths, path.Join(dir, word+".py"))
 	}
-	return file.draws() || slices.ContainsFunc(file.outer, func(line string) bool {
-		return pyImports(line) && slices.ContainsFunc(strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune(" .,()", r) }), func(word string) bool {
-			return d.in(path.Join(dir, word+".py"))
-		})
-	})
+	for ; dir != path.Dir(dir); dir = path.Dir(dir) {
+		paths = append(paths, path.Join(dir, "conftest.py"))
+	}
+	return append(paths, path.Join(dir, "conftest.py"))
 }
 
-func (d pyDrawing) in(name string) bool {
-	draws, is := d.known[name]
-	if !is {
-		text := pySource(d.root, name)
-		draws = text != "" && readPython(text, nil).draws()
-		d.known[name] = draws
+// pyImported are the words in the imports of a file, between some characters.
+func pyImported(file *pyFile, between string) (words []string) {
+	for _, line := range file.outer {
+		if pyImports(line) {
+			words = append(words, strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune(between, r) })...)
+		}
 	}
-	return draws
+	return words
 }
 
 func pyImports(line string) bool {

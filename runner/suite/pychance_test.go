@@ -30,6 +30,32 @@ func TestNumberedTestsThatChanceOrdersStayTogether(t *testing.T) {
 	}
 }
 
+func TestNumberedTestsThatAnotherModuleShufflesStayTogether(t *testing.T) {
+	t.Parallel()
+	const function = "def cases():\n    random.shuffle(ALL)\n    return ALL\n"
+	for _, c := range []struct {
+		head, other, text string
+		want              bool
+	}{
+		{"from .data import ALL", "tests/data.py", "random.shuffle(ALL)", true},
+		{"from data import cases\n@pytest.mark.parametrize('p', cases())", "tests/data.py", function, true},
+		{"import app.data\nALL = app.data.cases()", "app/data.py", function, true},
+		{"", "conftest.py", "def pytest_generate_tests(metafunc):\n    random.shuffle(ALL)", true},
+		{"from app.data import cases", "app/data.py", function, false},
+		{"", "tests/data.py", "random.shuffle(ALL)", false},
+		{"", "conftest.py", "def pytest_collection_modifyitems(items):\n    random.shuffle(items)", false},
+	} {
+		root := t.TempDir()
+		for name, text := range map[string]string{"tests/test_a.py": c.head + "\ndef test_a(p): pass\n", c.other: c.text} {
+			must.Do(t, os.MkdirAll(filepath.Join(root, filepath.Dir(name)), 0o700))
+			must.Do(t, os.WriteFile(filepath.Join(root, name), []byte(text), 0o600))
+		}
+		if got := chainedFiles(root, []collected{{File: "tests/test_a.py", Name: "test_a", Params: "p0"}})[0].Chained; got != c.want {
+			t.Errorf("%+v is a chain: %v", c, got)
+		}
+	}
+}
+
 func TestNamesAreSteadyUnlessNumbersAreDrawn(t *testing.T) {
 	t.Parallel()
 	for text, steady := range map[string]bool{
