@@ -10,7 +10,7 @@ import (
 
 // slowlySetUp puts the runner's clock forward, by more than any machine takes.
 var slowlySetUp = map[string]string{
-	"slow.py":     "import sys\ndef take(seconds):\n    own = sys.modules['labmesh_events']._own\n    own.clock = lambda plain=own.clock: plain() + seconds\n",
+	"slow.py":     "import sys\ndef take(seconds):\n    own = sys.modules['labmesh_events'].own\n    own.clock = lambda plain=own.clock: plain() + seconds\n",
 	"conftest.py": "import pytest, slow\n@pytest.fixture(scope='session', autouse=True)\ndef all():\n    slow.take(10000)\n    yield\n    slow.take(20000)\n",
 	"test_a.py": `
 import slow, unittest

@@ -298,7 +298,8 @@ func TestWhoReachesThePortOfAnotherInterpreterRunsAgain(t *testing.T) {
 	const test = "import os, socket, time, unittest\nclass T(unittest.TestCase):\n    def test_a(self):\n        s = socket.socket()\n"
 	const holds = test + `        s.bind(("127.0.0.1", PORT)); s.listen(); time.sleep(0.5); open("SHARED/held", "w").close()
         while not os.path.exists("SHARED/seen"): time.sleep(0.01)`
-	for _, gives := range []string{"os._exit(70)", "self.skipTest('busy')", "assert 0"} {
+	inChild := strings.Replace(holds, "s.bind(", "pid = os.fork()\n        if pid: return os.waitpid(pid, 0) and None\n        s.bind(", 1) + "\n        os._exit(0)"
+	for gives, holds := range map[string]string{"os._exit(70)": holds, "self.skipTest('busy')": holds, "assert 0": holds, "self.fail('a child has it')": inChild} {
 		t.Run(gives, func(t *testing.T) {
 			t.Parallel()
 			b, shared := newBed(t), t.TempDir()

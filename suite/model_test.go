@@ -76,7 +76,7 @@ type running struct {
 	after    string // the case after which it has waited last
 }
 
-// patience is as PATIENCE_LEAST in runner/suite/plugin/labmesh_events.py.
+// patience is as PATIENCE_LEAST in runner/suite/plugin/labmesh_claims.py.
 const patience = 2
 
 // leave has a chunk end that waits for more, or not wait later.

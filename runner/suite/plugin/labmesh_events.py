@@ -2,20 +2,17 @@
 
 An event is one line of JSON, appended to a file in one write. Only the process
 that was started writes: a child that a test forks and that runs on does not,
-except that a port was taken.
+except of ports.
 """
 import _imp
 import contextlib
-import errno
 import json
 import os
 import re
 import sys
 import time
 import zlib
-from _thread import get_ident
-from fcntl import LOCK_EX, LOCK_UN, flock, ioctl
-from functools import wraps
+from fcntl import flock, ioctl
 from types import SimpleNamespace
 
 TYPE_CHECKING = False  # unittest starts sooner without typing
@@ -28,20 +25,16 @@ ITEMS_MAX = 10  # in one event: events.go reads lines of 1 MiB, and a character 
 NAME_MAX = 2048  # bytes of a name, and of parameters, in the ledger
 PLACE = re.compile(r"^((?:\.\./)*)([^\s:/][^\s:]*\.py)(?=:\d+: )", re.MULTILINE)  # in a traceback of pytest
 TORN_DOWN = re.compile(r"\n(in teardown: (?:fixture |tearDown).{0,2000}\n)")  # suite/teardown.go goes by such a line
-THIS_MACHINE = ("127.", "localhost", "::", "0.0.0.0")  # how its addresses begin
+OF_PORTS = ("taken", "next port", "binds", "reached")  # kinds of event
 SURROGATE = re.compile("[\ud800-\udfff]")
 
 # Tests may replace these in their modules, and this code runs while their fixtures are up.
-_own = SimpleNamespace(open=os.open, write=os.write, pread=os.pread, fstat=os.fstat, getpid=os.getpid, flock=flock,
+own = SimpleNamespace(open=os.open, write=os.write, pread=os.pread, fstat=os.fstat, getpid=os.getpid, flock=flock,
                        dumps=json.JSONEncoder().encode, loads=json.JSONDecoder().decode, clock=time.perf_counter, sleep=time.sleep)
-_pid = os.getpid()
+first_pid = os.getpid()
 first_environment = dict(os.environ)
 here = os.getcwd()  # where the suite is: modules and tests may go elsewhere
 start = os.path.normpath(os.path.join(here, os.environ.pop("MESH_TEST_DIR", ".")))  # where its tests begin
-
-PATIENCE_PART = 0.5  # of the time that it took to collect a suite: for more tests of it to come, before another must collect it again
-PATIENCE_LEAST, PATIENCE_MOST = 2, 20  # seconds: who runs the suite says when there will be no more
-PATIENCE_EACH = 0.0003  # seconds more for each test: before any comes, all are listed, looked up and taken back from another
 
 
 def unseen(name: str = "<labmesh_hook>") -> None:
@@ -52,7 +45,7 @@ def unseen(name: str = "<labmesh_hook>") -> None:
 
 def clock():
     """Seconds on a clock that goes on whatever tests do to theirs."""
-    return _own.clock()
+    return own.clock()
 
 
 class Held:
@@ -71,157 +64,35 @@ class Held:
                 return self._fd
         except OSError:
             pass
-        self._fd = _own.open(self._path, self._flags, 0o600)
+        self._fd = own.open(self._path, self._flags, 0o600)
         self._which = self._identity()
         return self._fd
 
     def _identity(self) -> "tuple[int, int]":
-        found = _own.fstat(self._fd)
+        found = own.fstat(self._fd)
         return found.st_dev, found.st_ino
 
 
 class Events:
     unseen()  # a test that binds a port has one written
 
-    def __init__(self, path):
+    def __init__(self, path: str, watch_ports: "Callable[[Events], bool]") -> None:
         self._file = Held(path, os.O_WRONLY | os.O_APPEND | os.O_CREAT)
-        self._ports = False  # whether they are watched
+        self._watch, self._ports = watch_ports, False  # whether they are watched
 
     def write(self, kind, **more):
-        if _own.getpid() != _pid and kind != "taken":
+        if own.getpid() != first_pid and kind not in OF_PORTS:
             return
-        self._ports = self._ports or watch_ports(self)
+        self._ports = self._ports or self._watch(self)
         more["e"] = kind
-        data, fd = (_own.dumps(more) + "\n").encode("ascii"), self._file.fd()
+        data, fd = (own.dumps(more) + "\n").encode("ascii"), self._file.fd()
         while data:
-            data = data[_own.write(fd, data):]
+            data = data[own.write(fd, data):]
 
     def items(self, names: "list[str]") -> None:
         """Says which tests were collected. No test begins before that, in any interpreter."""
         for at in range(0, len(names), ITEMS_MAX):
             self.write("item", id=names[at], more=names[at + 1:at + ITEMS_MAX])
-
-
-class Claims:
-    """Says which test comes next, without those that other workers run by now, and with those that are to be run here instead.
-
-    Whoever is asked to give tests back, or to have more of them run, locks the file in which their names are to be,
-    learns from the events which test is next, and names others: one that is given back in a line, a list of more, or an
-    object with a list of those that are to come next."""
-
-    def __init__(self, plan, events, name):
-        self._file, self._read = Held(plan["released"], os.O_RDONLY), plan["released_before"]
-        self._events, self._name = events, name
-        self._known = {}  # by name: the tests that can be added
-        self._given = set()  # the names of those that others run by now
-        self._began, self._shared = clock(), (plan.get("share") or {}).get("parts", 1) > 1
-        self.patience, self._later = 0, 0  # seconds for which it waits for more, in all: at once, or when others have taken a part of its tests
-        self.together = lambda tests, at: 1  # how many tests from a place on begin at once
-
-    def know(self, tests):
-        """Takes all tests of the suite, of which any may be added."""
-        self._known = {as_read(self._name(test)): test for test in tests}
-        self._later = min(max((clock() - self._began) * PATIENCE_PART, PATIENCE_LEAST), PATIENCE_MOST) + len(tests) * PATIENCE_EACH
-        if self._shared:
-            self.patience, self._later = self._later, 0
-
-    def decides(self):
-        """Whether this is the process that was started, and not a child that runs one test."""
-        return _own.getpid() == _pid
-
-    def is_given(self, test: object) -> bool:
-        return bool(self._given) and as_read(self._name(test)) in self._given
-
-    def next(self, tests, at, kind="ahead"):
-        """Changes tests, from the one at `at` on, as it was asked for, and says which is there then, in an event of that
-        kind. Where there is none it waits for more, where it has a share of the suite: whoever runs it says when there will be none.
-        Returns whether there was anything to change."""
-        changed = self._look(tests, at, kind)
-        while at >= len(tests) and self.patience and self.decides():
-            self._wait()
-            changed = self._look(tests, at, kind) or changed
-        return changed
-
-    def _wait(self):
-        began, end = clock(), clock() + self.patience
-        while clock() < end:
-            try:
-                if _own.fstat(self._file.fd()).st_size > self._read:
-                    break
-            except OSError:
-                break
-            _own.sleep(0.005)
-        left = end - clock()
-        self.patience = left if left > 0.01 and clock() > began else 0
-
-    def _look(self, tests, at, kind):
-        if not self.decides():
-            return False
-        try:
-            fd = self._file.fd()
-        except OSError:
-            self._events.write(kind, ahead=[])
-            return False
-        changed = False
-        try:
-            _own.flock(fd, LOCK_EX)
-            while True:
-                data = _own.pread(fd, 1 << 20, self._read)
-                data = data[:data.rfind(b"\n") + 1]
-                if not data:
-                    break  # or a part of a line, for want of room on the disk
-                self._read += len(data)
-                self._change(tests, at, [_own.loads(line.decode()) for line in data.splitlines()])
-                changed = True
-            come = tests[at:at + self.together(tests, at)] if at < len(tests) else []
-            self._events.write(kind, ahead=[self._name(test) for test in come] or [""][:self.patience > 0])
-        finally:
-            _own.flock(fd, LOCK_UN)
-        return changed
-
-    def _change(self, tests: list, at: int, lines: list) -> None:
-        """Takes as long as the change is large, not as the suite is: half of a large one comes and goes in many parts."""
-        if self._later:
-            self.patience, self._later = self._later, 0
-        gone = set()
-        for line in lines:
-            if isinstance(line, str):
-                gone.add(line)
-                self._given.add(line)
-                continue
-            self._drop(tests, at, gone)
-            if isinstance(line, list):
-                tests += self._find(line, {})
-            elif line.get("over"):
-                self.patience = 0
-            else:
-                first = self._find(line["next"], {as_read(self._name(test)): test for test in tests[at:]})
-                self._drop(tests, at, set(line["next"]))
-                tests[at:at] = first
-        self._drop(tests, at, gone)
-
-    def _drop(self, tests: list, at: int, names: "set[str]") -> None:
-        """Takes the tests of these names away, and empties the set. Mostly they are the last ones."""
-        kept = []
-        while names and len(tests) > at:
-            test = tests.pop()
-            try:
-                names.remove(as_read(self._name(test)))
-            except KeyError:
-                kept.append(test)
-        tests += reversed(kept)
-        names.clear()
-
-    def _find(self, names: "list[str]", own: dict) -> list:
-        found = []
-        self._given.difference_update(names)
-        for name in names:
-            test = own.get(name) or self._known.get(name)
-            if test is None:
-                self._events.write("missing", id=name)
-            else:
-                found.append(test)
-        return found
 
 
 def clip(text, most=TEXT_MAX):
@@ -271,64 +142,6 @@ def until_read(stream, most=0.1, _now=time.monotonic, _pause=time.sleep):
             pause *= 1.5
     except Exception:  # it is no pipe
         pass
-
-
-def watch_ports(events: Events) -> bool:
-    """Says when a port is in use that this interpreter never had. A server in a thread dies of that quietly, and tests wait for it
-    for ever, or talk to that of another interpreter. Others first look whether one answers there: so it also says which fixed ports
-    it binds, and which it has reached. Returns False while nobody has imported socket: a suite may have its own modules with the names
-    of those that it needs."""
-    sockets = getattr(sys.modules.get("socket"), "socket", None)
-    if type(sockets) is not type or sockets.__module__ != "socket" or "bind" in vars(sockets) or not hasattr(sockets, "bind"):
-        return False
-    unseen()
-    plain, name_of, had, refused = sockets.bind, sockets.getsockname, set(), {}  # the last port, by thread
-    reached = set()
-
-    def port_of(args: tuple) -> "int | None":
-        """That of the address among the arguments of bind or connect."""
-        return args[0][1] if args and isinstance(args[0], tuple) and len(args[0]) > 1 and isinstance(args[0][1], int) else None
-
-    @wraps(plain)
-    def bind(self: object, *args: object, **named: object) -> None:
-        __tracebackhide__ = True
-        port = port_of(args)
-        try:
-            plain(self, *args, **named)
-        except OSError as e:
-            if e.errno == errno.EADDRINUSE and port and port not in had:
-                refused[get_ident()] = port
-                events.write("taken")
-            raise
-        if port is None:
-            return
-        if refused.pop(get_ident(), None) == port - 1:  # it counts up to a free one
-            events.write("next port")
-        if port and port not in had:
-            events.write("binds", port=port)
-        had.add(port or name_of(self)[1])
-
-    def watched(connect: "Callable[..., object]") -> "Callable[..., object]":
-        @wraps(connect)
-        def connects(self: object, *args: object, **named: object) -> object:
-            __tracebackhide__ = True
-            try:
-                failed, port = connect(self, *args, **named), port_of(args)
-            except OSError as e:
-                e.__traceback__ = None  # from Python 3.11 on it is without this frame then
-                raise
-            if not failed and port and port not in had and port not in reached and str(args[0][0]).startswith(THIS_MACHINE):  # type: ignore[index]
-                reached.add(port)
-                events.write("reached", port=port)
-            return failed
-
-        return connects
-
-    wrappers = {name: watched(getattr(sockets, name)) for name in ("connect", "connect_ex") if name not in vars(sockets)}
-    for name, wrapper in dict(wrappers, bind=bind).items():
-        wrapper.__module__ = "socket"  # where pickle looks for it
-        setattr(sockets, name, wrapper)
-    return True
 
 
 def as_read(name):

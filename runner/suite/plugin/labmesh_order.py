@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from pytest import Item
 
-    from labmesh_events import Claims
+    from labmesh_claims import Claims
     from labmesh_times import Stopwatch
 
 

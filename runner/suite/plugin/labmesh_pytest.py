@@ -40,7 +40,7 @@ WARNINGS_MAX, WARNING_MAX = 100, 300  # of one interpreter, and characters of ea
 
 
 class Plugin:
-    def __init__(self, pytest, helpers, plan, events, watch, chance):
+    def __init__(self, pytest, helpers, plan, events, watch, chance, make_claims):
         self.pytest = pytest
         self.helpers = helpers
         self.plan = plan
@@ -59,7 +59,7 @@ class Plugin:
         self.ids = {}  # how others know the tests, by what pytest calls them: that may depend on the machine, and tests may look at it
         self.names = {}  # and by their objects: a plugin may give one another name when it runs
         self.times = Counter()  # how often each has ended
-        self.claims = helpers.Claims(plan, self.events, self.id_of)
+        self.claims = make_claims(plan, self.events, self.id_of)
         self.warned = set()
         self.order = Order(self.claims, watch)
         self.root, self.files = ".", {}  # from where pytest names what it collects, as seen from here, and files by these names
@@ -607,15 +607,17 @@ def main():
     import labmesh_machine as machine
     import labmesh_needs as needs
     from labmesh_chance import Chance
+    from labmesh_claims import Claims
     from labmesh_compiled import keep_compiled, keep_rewritten
     from labmesh_installed import install
     from labmesh_listing import Listing
+    from labmesh_ports import watch_ports
     from labmesh_restart import Restarts
     from labmesh_start import give_way
     from labmesh_times import Stopwatch
 
     plan = helpers.load_plan()
-    events = helpers.Events(plan["events"])
+    events = helpers.Events(plan["events"], watch_ports)
     sys.path.remove(HERE)
     helpers.enter()
     give_way()
@@ -636,7 +638,7 @@ def main():
     args += paths + given  # in this order: an option such as --cov would take a path for its value
     code, failed_by, part, watch = 0, "", False, Stopwatch(helpers.clock)
     if paths:
-        plugin = Plugin(pytest, helpers, plan, events, watch, Chance(plan.get("hash_seed", "")))
+        plugin = Plugin(pytest, helpers, plan, events, watch, Chance(plan.get("hash_seed", "")), Claims)
         own, sys.argv[:] = sys.argv[:], as_typed(paths, given)
         access = os.access  # tests may leave mocks behind
         plugins = [plugin, plugin.chance, hooks(pytest, plugin, needs, cover, machine), Listing(), Restarts(own, args)]

@@ -10,10 +10,12 @@ sys.path.insert(0, HERE)
 import labmesh_events as helpers
 import labmesh_machine as machine
 import labmesh_modules  # noqa: F401  # it notes the path before that changes
+from labmesh_claims import Claims
 from labmesh_compiled import keep_compiled
 from labmesh_exit import leave, note_threads
 from labmesh_installed import install
 from labmesh_listing import Listing
+from labmesh_ports import watch_ports
 
 sys.path.remove(HERE)
 if __name__ == "__main__":  # a child that is spawned has the path of its parent
@@ -196,12 +198,12 @@ def main():
     plan = helpers.load_plan()
     install(plan)
     keep_compiled(plan["compiled"])
-    events = helpers.Events(plan["events"])
+    events = helpers.Events(plan["events"], watch_ports)
     events.write("python", minor=sys.version_info.minor)
     opts = options(plan.get("args") or [])
     sys.argv[:] = [os.path.basename(sys.executable) + " -m unittest", *plan.get("args", ())]  # as unittest leaves it
     share, every, tests = plan.get("share"), [], []
-    claims = helpers.Claims(plan, events, lambda entry: entry.name)
+    claims = Claims(plan, events, lambda entry: entry.name)
     listing = Listing()
     if plan.get("collect") or share:
         events.write("modules", modules=machine.modules(helpers.here))

@@ -1,0 +1,71 @@
+"""Says which ports an interpreter uses: others of its suite on this machine may want the same."""
+import errno
+import sys
+from _thread import get_ident
+from functools import wraps
+
+from labmesh_events import Events, unseen
+
+TYPE_CHECKING = False  # unittest starts sooner without typing
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+THIS_MACHINE = ("127.", "localhost", "::", "0.0.0.0")  # how its addresses begin
+
+
+def watch_ports(events: Events) -> bool:
+    """Says when a port is in use that this interpreter never had. A server in a thread dies of that quietly, and tests wait for it
+    for ever, or talk to that of another interpreter. Others first look whether one answers there: so it also says which fixed ports
+    it binds, and which it has reached. Returns False while nobody has imported socket: a suite may have its own modules with the names
+    of those that it needs."""
+    sockets = getattr(sys.modules.get("socket"), "socket", None)
+    if type(sockets) is not type or sockets.__module__ != "socket" or "bind" in vars(sockets) or not hasattr(sockets, "bind"):
+        return False
+    unseen()
+    plain, name_of, had, refused = sockets.bind, sockets.getsockname, set(), {}  # type: ignore[attr-defined]  # the last port, by thread
+    reached = set()
+
+    def port_of(args: tuple) -> "int | None":
+        """That of the address among the arguments of bind or connect."""
+        return args[0][1] if args and isinstance(args[0], tuple) and len(args[0]) > 1 and isinstance(args[0][1], int) else None
+
+    @wraps(plain)
+    def bind(self: object, *args: object, **named: object) -> None:
+        __tracebackhide__ = True
+        port = port_of(args)
+        try:
+            plain(self, *args, **named)
+        except OSError as e:
+            if e.errno == errno.EADDRINUSE and port and port not in had:
+                refused[get_ident()] = port
+                events.write("taken")
+            raise
+        if port is None:
+            return
+        if refused.pop(get_ident(), None) == port - 1:  # it counts up to a free one
+            events.write("next port")
+        if port and port not in had:
+            events.write("binds", port=port)
+        had.add(port or name_of(self)[1])
+
+    def watched(connect: "Callable[..., object]") -> "Callable[..., object]":
+        @wraps(connect)
+        def connects(self: object, *args: object, **named: object) -> object:
+            __tracebackhide__ = True
+            try:
+                failed, port = connect(self, *args, **named), port_of(args)
+            except OSError as e:
+                e.__traceback__ = None  # from Python 3.11 on it is without this frame then
+                raise
+            if not failed and port and port not in had and port not in reached and str(args[0][0]).startswith(THIS_MACHINE):  # type: ignore[index]
+                reached.add(port)
+                events.write("reached", port=port)
+            return failed
+
+        return connects
+
+    wrappers = {name: watched(getattr(sockets, name)) for name in ("connect", "connect_ex") if name not in vars(sockets)}
+    for name, wrapper in dict(wrappers, bind=bind).items():
+        wrapper.__module__ = "socket"  # where pickle looks for it
+        setattr(sockets, name, wrapper)
+    return True
