@@ -104,7 +104,7 @@ func SearchPaths() []string {
 const OthersVariable = "MESH_TEST_OTHERS"
 
 // GiveWayVariable, in the env of a task with Python tests, lets it end where it would wait for its turn at a port. Its result says
-// gave_way then, and whoever runs the suite has all its tests that did not fail run again.
+// gave_way then, and whoever runs the suite has all its tests run again. None of them has failed.
 const GiveWayVariable = "MESH_TEST_GIVE_WAY"
 
 // Share is a part of a suite that follows from the ids of its cases alone: in part

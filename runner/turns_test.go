@@ -146,19 +146,21 @@ func TestAChunkThatMayGivesWay(t *testing.T) {
 	for name, c := range map[string]struct {
 		try     int
 		text    string
+		before  string
 		gaveWay bool
 	}{
-		"in a test":             {1, "        bind().close()\n", true},
-		"in a retry":            {2, "        bind().close()\n" + hidden, false},
-		"as a file is imported": {1, hidden + "bind()\n", false},
+		"in a test":             {1, "        bind().close()\n", "1", true},
+		"in a retry":            {2, "        bind().close()\n" + hidden, "1", false},
+		"after a failure":       {1, "        try: bind().close()\n        except OSError: time.sleep(60)\n", "2", false},
+		"as a file is imported": {1, hidden + "bind()\n", "1", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b, shared, id := newBed(t), t.TempDir(), rand.Text()
 			fill := strings.NewReplacer("PORT", freePort(t), "SHARED", shared).Replace
 			holder := b.attempt(t, map[string]string{"holds": fill(holdsPort)}, suite.Config{Suite: id, Framework: suite.Command, Command: ids("{file} {junit}"), Files: ids("holds")})
-			a := b.attempt(t, map[string]string{"test_a.py": fill(bindsInPython + c.text)},
-				suite.Config{Suite: id, Framework: suite.Unittest, Try: c.try, Cases: ids("test_a.py::T::test_1 test_a.py::T::test_2 test_a.py::T::test_3")})
+			a := b.attempt(t, map[string]string{"test_a.py": fill(bindsInPython + c.text + "T.before = True\n")},
+				suite.Config{Suite: id, Framework: suite.Unittest, Try: c.try, Cases: ids("test_a.py::T::test_" + c.before + " test_a.py::T::test_3")})
 			a.Task.Spec.Env = map[string]string{labmesh.GiveWayVariable: "1"}
 			held, ended := make(chan chunk), make(chan chunk, 1)
 			go func() { held <- b.run(t, holder) }()

@@ -238,9 +238,10 @@ func (c *pyChunk) followPort(kind string) {
 }
 
 // givesWay reports whether the chunk ends in place of running an interpreter again. Whoever runs the suite must know that it has
-// cases left, and be able to hand these to others.
+// cases left, and be able to hand all to others. A test that has failed would not run there, and its coverage would be missing.
 func (c *pyChunk) givesWay(s *session) bool {
-	return c.clashed() && c.a.Task.Spec.Env[labmesh.GiveWayVariable] != "" && s.found.whole && c.conf.Try <= 1 && len(c.conf.Places) == 0 && len(c.open()) > 0
+	return c.clashed() && c.a.Task.Spec.Env[labmesh.GiveWayVariable] != "" && s.found.whole && len(c.open()) > 0 &&
+		c.conf.Try <= 1 && len(c.conf.Places) == 0 && c.badCases() == 0
 }
 
 // portTaken takes in that the program at hand found a port in use.

@@ -12,7 +12,7 @@ import (
 	"github.com/labmesh/labmesh/suite"
 )
 
-// TestAChunkThatGivesWayRunsAgainWhole: its failure stands, and its worker has one chunk at a time from then on.
+// TestAChunkThatGivesWayRunsAgainWhole: its worker has one chunk at a time from then on.
 func TestAChunkThatGivesWayRunsAgainWhole(t *testing.T) {
 	t.Parallel()
 	for _, files := range []int{0, 1, 4} {
@@ -23,7 +23,7 @@ func TestAChunkThatGivesWayRunsAgainWhole(t *testing.T) {
 			}
 			m.cores, m.busy["w1"], m.machines = 4, make(chan struct{}, 4), map[labmesh.WorkerID]fakeMachine{"w1": {clashes: "test_0.py::test_2"}}
 			m.verdict = func(id string, _ int) (labmesh.TestVerdict, time.Duration) {
-				if id == "test_0.py::test_1" {
+				if id == "test_0.py::test_3" {
 					return labmesh.TestFailed, time.Second
 				}
 				return labmesh.TestPassed, time.Second
@@ -38,7 +38,7 @@ func TestAChunkThatGivesWayRunsAgainWhole(t *testing.T) {
 			if n := rep.Counts; n.Total != 40 || n.Passed != 39 || n.Bad != 1 || strings.Count(said, "runs one at a time") != 1 {
 				t.Errorf("%d files: %+v; it said %q", files, n, said)
 			}
-			if m.runs["test_0.py::test_0"] != 2 || m.runs["test_0.py::test_1"] != 1 {
+			if m.runs["test_0.py::test_0"] != 2 || m.runs["test_0.py::test_3"] != 1 {
 				t.Errorf("%d files: runs %v", files, m.runs)
 			}
 			if slices.ContainsFunc(m.specs[before:], func(s labmesh.Spec) bool { return s.Env[labmesh.GiveWayVariable] != "" }) {
