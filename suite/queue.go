@@ -27,10 +27,7 @@ type Queue struct {
 	skips    skips
 	workers  []*worker                    // the fastest first
 	known    map[labmesh.WorkerID]*worker // all that were there once
-
-	times  *estimate.Times
-	errors estimate.Error
-	start  estimate.Start // of a file, where each has one
+	timing
 }
 
 // New makes the queue of a suite.
@@ -45,7 +42,7 @@ func New(cases []Case, opts Options) *Queue {
 	}
 	q := &Queue{
 		opts: opts, out: underway{chunks: map[ChunkID]*chunk{}}, known: map[labmesh.WorkerID]*worker{},
-		times: estimate.NewTimes(usual), start: estimate.Start{Seconds: opts.Start},
+		timing: timing{times: estimate.NewTimes(usual), start: estimate.Start{Seconds: opts.Start}},
 	}
 	q.verdicts = verdicts{opts: &q.opts, byWork: make(map[estimate.Work]*item, len(cases)), called: map[report]string{}, down: map[string]bool{}, subtests: subtests{}}
 	q.lists, q.skips = lists{q: q, tested: map[string]bool{}, longest: map[series]longest{}, namesakes: map[*item]listers{}}, skips{q: q, undone: undone{}}
@@ -266,8 +263,8 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 	}
 	delete(c.left, it)
 	c.rest -= predicted
-	if mine && tc.Verdict != labmesh.TestSkipped {
-		q.learn(it, c.worker, predicted, &tc)
+	if mine && tc.Verdict != labmesh.TestSkipped && q.learn(it, c, predicted, &tc) {
+		q.backlog.stale = true
 	}
 	if mine && q.skips.passOn(it, run) {
 		return
@@ -280,27 +277,6 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 	}
 	if mine && it.Flaky {
 		q.skips.open = slices.Clone(q.verdicts.items) // some may have been skipped for it
-	}
-}
-
-// learn takes in how long a case took on a worker, and how many seconds at speed 1 were predicted.
-func (q *Queue) learn(it *item, w *worker, predicted float64, tc *labmesh.TestCase) {
-	seconds := max(tc.Seconds, 0) * w.Speed()
-	if tc.Verdict == labmesh.TestCrashed && q.opts.Divisible {
-		seconds += w.start.Seconds * w.Speed() // of the interpreter that goes on
-	}
-	if it.file.drift.Took(it.Case.Seconds, seconds); it.file.late() {
-		q.backlog.stale = true
-	}
-	if it.Case.Seconds <= 0 {
-		q.times.Took(it.Case.work(), seconds)
-		q.backlog.stale = true
-	}
-	if it.sure && tc.Verdict == labmesh.TestPassed {
-		q.errors.Took(predicted, seconds)
-	}
-	if it.gauge && tc.Verdict == labmesh.TestPassed {
-		w.Ran(cmp.Or(it.Case.Seconds, predicted), tc.Seconds) // without the drift of its file, which may be that of the worker
 	}
 }
 
