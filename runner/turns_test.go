@@ -14,6 +14,7 @@ import (
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/internal/must"
+	"github.com/labmesh/labmesh/junit"
 	"github.com/labmesh/labmesh/output"
 	"github.com/labmesh/labmesh/process"
 	"github.com/labmesh/labmesh/runner/suite"
@@ -353,4 +354,40 @@ class T(unittest.TestCase):
 	if got, other := b.run(t, second), <-ended; !other.outcome.OK || !got.outcome.OK || !strings.Contains(string(got.outcome.Result), "take turns") {
 		t.Errorf("%+v %+v", other.cases, got.cases)
 	}
+}
+
+// TestAFailureNamesTheServerThatOthersUse: nothing else says that they may have changed its data.
+func TestAFailureNamesTheServerThatOthersUse(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS != "linux" {
+		t.Skip("there are no abstract sockets")
+	}
+	l := must.Get(new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0"))(t)
+	defer l.Close()
+	_, port, _ := net.SplitHostPort(l.Addr().String())
+	const test = `import os, socket, time, unittest
+class T(unittest.TestCase):
+    def test_a(self):
+        socket.create_connection(("127.0.0.1", PORT)).close()
+        `
+	b, shared := newBed(t), t.TempDir()
+	fill := strings.NewReplacer("PORT", port, "SHARED", shared).Replace
+	conf := suite.Config{Suite: rand.Text(), Framework: suite.Unittest, Cases: ids("test_a.py::T::test_a")}
+	fails := func() string {
+		return b.run(t, b.attempt(t, map[string]string{"test_a.py": fill(test + "assert 0, 'no such key'")}, conf)).cases["test_a.py::T::test_a"].Message
+	}
+	if alone := fails(); strings.Contains(alone, "other tests") {
+		t.Error(alone)
+	}
+	other := b.attempt(t, map[string]string{"test_a.py": fill(test + `open("SHARED/up", "w").close()
+        while not os.path.exists("SHARED/seen"): time.sleep(0.01)`)}, conf)
+	ended := make(chan chunk)
+	go func() { ended <- b.run(t, other) }()
+	until(t, func() bool { _, err := os.Stat(filepath.Join(shared, "up")); return err == nil })
+	until(t, func() bool { // word of the other's connection may come a moment later
+		message := fails()
+		return strings.Contains(message, "the server at port "+port) && junit.Reason(message) == "AssertionError: no such key"
+	})
+	must.Do(t, os.WriteFile(filepath.Join(shared, "seen"), nil, 0o600))
+	<-ended
 }

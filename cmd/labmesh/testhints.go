@@ -232,6 +232,7 @@ var (
 	fixedPath      = regexp.MustCompile(`(?:^|[ '"])((?:/var)?/tmp/[^\s'":]+|/dev/shm/[^\s'":]+)`)
 	ownTemp        = regexp.MustCompile(`/tmp/lm\w{4}/|/attempts/|/t/\w+/`) // the directories of one attempt
 	pathContested  = regexp.MustCompile(`(?i)file exists|no such file|not empty|\block`)
+	serverShared   = regexp.MustCompile(`\n--- other tests used (the server at port \d+) of this machine`) // as runner/suite/servers.go says it
 	tableContested = regexp.MustCompile(`(?i)database is locked|accessed by other users|deadlock (detected|found)|duplicate key value|\b(database|relation|table) \S+ already exists`)
 )
 
@@ -242,6 +243,9 @@ func contested(reason, message string) string {
 	}
 	if tableContested.MatchString(reason) || strings.Contains(message, "Got an error recreating the test database") { // Django prints that, and exits
 		return "a database"
+	}
+	if m := serverShared.FindStringSubmatch(message); m != nil {
+		return m[1]
 	}
 	return ""
 }

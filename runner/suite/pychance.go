@@ -40,7 +40,9 @@ func (p *pyFile) draws() bool {
 // collects reports whether one of the lines that seem to run while the tests of a file are collected is such.
 func (p *pyFile) collects(tests *pyFile, such func(line string) bool) bool {
 	return slices.ContainsFunc(p.outer, such) || slices.ContainsFunc(p.functions, func(f *pyFunction) bool {
-		calls := func(line string) bool { return !pyImports(line) && (pyNames(line, f.name) || p != tests && strings.Contains(line, "."+f.name+"(")) }
+		calls := func(line string) bool {
+			return !pyImports(line) && (pyNames(line, f.name) || p != tests && strings.Contains(line, "."+f.name+"("))
+		}
 		return !strings.HasPrefix(f.name, "test") && slices.ContainsFunc(f.lines, such) &&
 			(f.name == "pytest_generate_tests" || slices.ContainsFunc(p.outer, calls) || slices.ContainsFunc(tests.outer, calls))
 	})

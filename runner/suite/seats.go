@@ -13,7 +13,7 @@ import (
 
 // Several workers may run on one machine, and share its ports. Their programs know of one another by seats: abstract sockets of Linux,
 // which have the same reach as ports, and go with their process. Seat 0 is for a program that is to run alone. Each seat has one more
-// socket for each fixed port that its program has bound, and by its negative number for each that it has reached.
+// socket for each use of a port.
 
 const (
 	seatsMax     = 256
@@ -21,20 +21,30 @@ const (
 	seatsAskedIn = 50 * time.Millisecond // again, by one who waits
 )
 
+// use is what a program does with a port, as the name of its socket has it.
+type use int
+
+const seated use = 0 // of no port: the seat itself
+
+func binding(port int) use  { return use(port) }
+func reaching(port int) use { return use(-port) }
+
+func (u use) port() int { return int(max(u, -u)) }
+
 // seat is that of a test program among those of its suite on this machine.
 type seat struct {
 	suite  string
 	number int
-	held   map[int]*net.UnixConn // by port, and at 0 the seat itself; nil where it has none
-	bound  []int                 // these ports, also once it has left
+	held   map[use]*net.UnixConn // nil where it has none
+	bound  []use                 // also once it has left
 }
 
-func (s *seat) address(number, port int) *net.UnixAddr {
-	return &net.UnixAddr{Net: "unixgram", Name: fmt.Sprintf("@labmesh-turn-%.8x-%d-%d", sha256.Sum256([]byte(s.suite)), number, port)}
+func (s *seat) address(number int, u use) *net.UnixAddr {
+	return &net.UnixAddr{Net: "unixgram", Name: fmt.Sprintf("@labmesh-turn-%.8x-%d-%d", sha256.Sum256([]byte(s.suite)), number, u)}
 }
 
-func (s *seat) taken(number, port int) bool {
-	conn, err := net.DialUnix("unixgram", nil, s.address(number, port))
+func (s *seat) taken(number int, u use) bool {
+	conn, err := net.DialUnix("unixgram", nil, s.address(number, u))
 	if err == nil {
 		conn.Close()
 	}
@@ -47,9 +57,9 @@ func (s *seat) take(first, last int) bool {
 		return true
 	}
 	for number := first; number <= last; number++ {
-		conn, err := net.ListenUnixgram("unixgram", s.address(number, 0))
+		conn, err := net.ListenUnixgram("unixgram", s.address(number, seated))
 		if err == nil {
-			s.number, s.held = number, map[int]*net.UnixConn{0: conn}
+			s.number, s.held = number, map[use]*net.UnixConn{seated: conn}
 		}
 		if !errors.Is(err, syscall.EADDRINUSE) {
 			return true
@@ -58,18 +68,29 @@ func (s *seat) take(first, last int) bool {
 	return false
 }
 
-// claim lets others know that the program has bound a port, or reached it.
-func (s *seat) claim(port int) {
-	if s.held == nil || len(s.bound) == portsMax || port < 0 && len(s.held) > portsMax {
-		return
+// bind lets others know that the program has bound a port.
+func (s *seat) bind(port int) {
+	if len(s.bound) < portsMax && s.claim(binding(port)) {
+		s.bound = append(s.bound, binding(port))
 	}
-	conn, err := net.ListenUnixgram("unixgram", s.address(s.number, port))
-	if err != nil {
-		return
+}
+
+// reach lets them know that it has connected to one. Room is kept for those that it may yet bind.
+func (s *seat) reach(port int) {
+	if len(s.held) <= portsMax {
+		s.claim(reaching(port))
 	}
-	if s.held[port] = conn; port > 0 {
-		s.bound = append(s.bound, port)
+}
+
+func (s *seat) claim(u use) bool {
+	if s.held == nil {
+		return false
 	}
+	conn, err := net.ListenUnixgram("unixgram", s.address(s.number, u))
+	if err == nil {
+		s.held[u] = conn
+	}
+	return err == nil
 }
 
 func (s *seat) leave() {
@@ -81,7 +102,7 @@ func (s *seat) leave() {
 
 // join sits down beside others. It reports false where one of them runs alone.
 func (s *seat) join() bool {
-	if s.take(1, seatsMax); s.held != nil && s.taken(0, 0) {
+	if s.take(1, seatsMax); s.held != nil && s.taken(0, seated) {
 		s.leave()
 		s.number = 0
 		return false
@@ -90,18 +111,17 @@ func (s *seat) join() bool {
 }
 
 // alone reports whether the program may run with no other. It is asked until it may; meanwhile no others join.
-func (s *seat) alone() bool { return s.take(0, 0) && (s.held == nil || !s.others(0)) }
+func (s *seat) alone() bool { return s.take(0, 0) && (s.held == nil || !s.others(seated)) }
 
 // awaited reports whether another program waits for the end of this one, to run alone.
-func (s *seat) awaited() bool { return s.number > 0 && s.taken(0, 0) }
+func (s *seat) awaited() bool { return s.number > 0 && s.taken(0, seated) }
 
-// shares reports whether another program beside this one has claimed one of some ports; for the port 0, whether there is another.
-// This one may have left its seat.
-func (s *seat) shares(ports ...int) bool { return s.number > 0 && len(ports) > 0 && s.others(ports...) }
+// shares reports whether another program beside this one has one of some uses. This one may have left its seat.
+func (s *seat) shares(uses ...use) bool { return s.number > 0 && len(uses) > 0 && s.others(uses...) }
 
-func (s *seat) others(ports ...int) bool {
+func (s *seat) others(uses ...use) bool {
 	for n := 1; n <= seatsMax; n++ {
-		if (n != s.number || s.held == nil) && s.taken(n, 0) && slices.ContainsFunc(ports, func(port int) bool { return s.taken(n, port) }) {
+		if (n != s.number || s.held == nil) && s.taken(n, seated) && slices.ContainsFunc(uses, func(u use) bool { return s.taken(n, u) }) {
 			return true
 		}
 	}

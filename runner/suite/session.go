@@ -225,7 +225,7 @@ func (s *session) line(line []byte) {
 		s.c.warn("a summary failed in an interpreter in which no test had passed: " + e.Text)
 		s.c.summaryError = clip(e.Text, warningBytesMax)
 	case kindBinds:
-		s.c.turn.seat.claim(e.Port)
+		s.c.turn.seat.bind(e.Port)
 	case kindReached:
 		s.c.turn.reach(e.Port)
 	case kindInUse:
@@ -292,7 +292,7 @@ func (s *session) say(id string, v labmesh.TestVerdict, seconds float64, message
 	file, name, params := parts(id)
 	if v.Bad() {
 		s.awaitOutput()
-		message += s.found.lacks
+		message += s.found.lacks + s.c.turn.servers.note(&s.c.turn.seat)
 	}
 	log := ""
 	if s.from >= 0 {
@@ -316,6 +316,7 @@ func (s *session) awaitOutput() {
 // end although it is done.
 func (s *session) look(now time.Time) (kill bool) {
 	s.seen = s.c.printed()
+	s.c.turn.servers.watch(&s.c.turn.seat, now)
 	if now.Sub(s.c.turn.refused) > nextPortWithin {
 		s.c.followPort("")
 	}

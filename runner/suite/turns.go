@@ -76,6 +76,7 @@ type turn struct {
 	crowd   *crowd
 	company bool // another program of the suite ran meanwhile; under the lock of Turns
 	seat    seat
+	servers servers
 
 	searched [2]int64  // of stdout and stderr
 	suspect  bool      // it has printed that a port is in use
@@ -154,7 +155,7 @@ func (t *turn) crowded() bool {
 	}
 	t.of.mu.Lock()
 	defer t.of.mu.Unlock()
-	t.met(t.common || t.seat.awaited() || t.seat.shares(0))
+	t.met(t.common || t.seat.awaited() || t.seat.shares(seated))
 	t.crowd.single = t.crowd.single || t.company
 	return t.company
 }
@@ -172,16 +173,17 @@ func (t *turn) disturbed() bool {
 // reach takes in that the program has connected to a port.
 func (t *turn) reach(port int) {
 	if len(t.reached) < portsMax {
-		t.seat.claim(-port)
+		t.seat.reach(port)
 		t.reached = append(t.reached, port)
 		t.lookAt(port)
 	}
+	t.servers.add(port)
 }
 
 // lookAt notes who else has a port that the program has reached. Word of that may come a moment later, so it is done again at its next verdict.
 func (t *turn) lookAt(port int) {
-	t.intruded = t.intruded || t.seat.shares(port)
-	t.common = t.common || t.intruded || t.seat.shares(-port)
+	t.intruded = t.intruded || t.seat.shares(binding(port))
+	t.common = t.common || t.intruded || t.seat.shares(reaching(port))
 }
 
 // await returns when the program of this name may run, or false when ctx has ended. Its turn is to be ended then.

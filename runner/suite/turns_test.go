@@ -29,7 +29,7 @@ func TestOneWhoIsToRunAloneWaitsForOthersAndKeepsThemOut(t *testing.T) {
 	id := rand.Text()
 	first, single, late, stranger := seat{suite: id}, seat{suite: id}, seat{suite: id}, seat{suite: id + "2"}
 	defer stranger.leave()
-	if !first.join() || first.shares(0) || first.awaited() || single.alone() || !first.awaited() || late.join() || late.alone() || !stranger.join() {
+	if !first.join() || first.shares(seated) || first.awaited() || single.alone() || !first.awaited() || late.join() || late.alone() || !stranger.join() {
 		t.Fatal("beside the first")
 	}
 	if first.leave(); !single.alone() || late.alone() {
@@ -39,4 +39,14 @@ func TestOneWhoIsToRunAloneWaitsForOthersAndKeepsThemOut(t *testing.T) {
 		t.Fatal("after the second")
 	}
 	late.leave()
+}
+
+// BenchmarkLookAtSeats is what a program pays to learn that nobody else has one of its ports.
+func BenchmarkLookAtSeats(b *testing.B) {
+	s := seat{suite: rand.Text()}
+	defer s.leave()
+	s.join()
+	for b.Loop() {
+		s.shares(reaching(1))
+	}
 }
