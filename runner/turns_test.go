@@ -90,6 +90,7 @@ func TestProgramsThatNeedOnePortTakeTurns(t *testing.T) {
 		"a server that said so before": {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", strings.Replace(bindsInPython, "T.before = True", child, 1), inPython + "passed\n"},
 		"as a file is imported":        {suite.Config{Framework: suite.Unittest, Cases: python}, "test_a.py", bindsInPython + "bind()\n", inPython + "passed\n"},
 		"an end that fails alone too":  {suite.Config{Framework: suite.Unittest, Cases: ids("test_a.py::T::test_1")}, "test_a.py", bindsInPython + "import atexit, os; atexit.register(lambda: (print('address in use'), os._exit(3)))\n", "test_a.py::T::test_1 passed\nunittest:: error\n"},
+		"a failure that is expected":   {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", strings.Replace(bindsInPython, "    def test_3", "    @__import__('pytest').mark.xfail\n    def test_3", 1) + "        " + child + "; assert T.before\n", inPython + "xpassed\n"},
 		"a port of its own":            {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", bindsInPython + "        s = bind()\n        bind()\n", inPython + "failed\n"},
 		"go":                           {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + "if bind() == nil { t.Fail() } }", inGo + "passed\n"},
 		"go skips itself":              {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + `l, err := net.Listen("tcp", "127.0.0.1:PORT"); if l == nil { t.Skip(err) } }`, inGo + "passed\n"},
@@ -390,4 +391,36 @@ class T(unittest.TestCase):
 	})
 	must.Do(t, os.WriteFile(filepath.Join(shared, "seen"), nil, 0o600))
 	<-ended
+}
+
+// TestWhoFailsAtAServerThatOtherTestsStartedRunsAgain: each interpreter meant to have its own, and the second could not start.
+func TestWhoFailsAtAServerThatOtherTestsStartedRunsAgain(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS != "linux" {
+		t.Skip("there are no abstract sockets")
+	}
+	const test = `import os, socket, subprocess, sys, time, unittest
+class T(unittest.TestCase):
+    def test_a(self):
+        server = subprocess.Popen([sys.executable, "-m", "http.server", "-b", "127.0.0.1", "PORT"], stderr=subprocess.DEVNULL)
+        self.addCleanup(server.wait); self.addCleanup(server.kill)
+        while socket.socket().connect_ex(("127.0.0.1", PORT)): time.sleep(0.01)
+        `
+	b, shared := newBed(t), t.TempDir()
+	fill := strings.NewReplacer("PORT", freePort(t), "SHARED", shared).Replace
+	conf := suite.Config{Suite: rand.Text(), Framework: suite.Unittest, Cases: ids("test_a.py::T::test_a")}
+	first := b.attempt(t, map[string]string{"test_a.py": fill(test + `time.sleep(0.5); open("SHARED/up", "w").close()
+        while not os.path.exists("SHARED/seen"): time.sleep(0.01)`)}, conf)
+	second := b.attempt(t, map[string]string{"test_a.py": fill(test + `assert os.path.exists("SHARED/seen")`)}, conf)
+	held, ended := make(chan chunk), make(chan chunk, 1)
+	go func() { held <- b.run(t, first) }()
+	until(t, func() bool { _, err := os.Stat(filepath.Join(shared, "up")); return err == nil })
+	go func() { ended <- b.run(t, second) }()
+	until(t, func() bool {
+		return len(ended) > 0 || strings.Contains(second.Output.Excerpt(output.Stderr).Text, "they take turns")
+	})
+	must.Do(t, os.WriteFile(filepath.Join(shared, "seen"), nil, 0o600))
+	if other, got := <-held, <-ended; !other.outcome.OK || !got.outcome.OK {
+		t.Errorf("%+v %+v", other.cases, got.cases)
+	}
 }

@@ -1,19 +1,27 @@
 package suite
 
 import (
+	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/shirou/gopsutil/v4/net"
+	"github.com/shirou/gopsutil/v4/process"
 )
 
-// serversAskedIn is how often the seats of others are looked at while tests run.
-const serversAskedIn = 250 * time.Millisecond
+const (
+	serversAskedIn = 250 * time.Millisecond // the seats of others are looked at again while tests run
+	ownerWithin    = 2 * time.Second        // to find out whose a server is
+)
 
 // servers are those of this machine that a program has talked to. Others of its suite may use one too, such as a database, and change
-// its data. They do not take turns for that; a failure names it.
+// its data. They take turns for that only where tests have started it: each then meant to have its own.
 type servers struct {
 	reached []use
-	shared  int // the port of the first that another has reached
+	shared  int  // the port of the first that another has reached
+	ofTests bool // have started that one
 	asked   time.Time
 }
 
@@ -37,7 +45,26 @@ func (s *servers) look(at *seat) {
 	}
 	if i := slices.IndexFunc(s.reached, func(u use) bool { return at.shares(u) }); i >= 0 {
 		s.shared = s.reached[i].port()
+		s.ofTests = startedByTests(s.shared)
 	}
+}
+
+// startedByTests reports whether what listens on a port is one of our interpreters, or descends from one. So it seems where nothing
+// listens there any more.
+func startedByTests(port int) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), ownerWithin)
+	defer cancel()
+	sockets, err := net.ConnectionsWithoutUidsWithContext(ctx, "tcp") // those of other users have no process
+	sockets = slices.DeleteFunc(sockets, func(c net.ConnectionStat) bool { return c.Status != "LISTEN" || int(c.Laddr.Port) != port })
+	return err == nil && len(sockets) == 0 || slices.ContainsFunc(sockets, func(c net.ConnectionStat) bool {
+		p, err := process.NewProcessWithContext(ctx, c.Pid)
+		for ; err == nil && ctx.Err() == nil; p, err = p.ParentWithContext(ctx) {
+			if line, _ := p.CmdlineWithContext(ctx); strings.Contains(line, "/"+ownDir+"/labmesh_") {
+				return true
+			}
+		}
+		return false
+	})
 }
 
 // note is what a failure ends in.

@@ -229,7 +229,7 @@ func (s *session) line(line []byte) {
 	case kindReached:
 		s.c.turn.reach(e.Port)
 	case kindInUse:
-		s.c.turn.suspect = true
+		s.c.turn.said = true
 	case kindStopped:
 		if e.Text != "" && s.interrupt == "" {
 			s.stopped = ": " + e.Text

@@ -14,6 +14,7 @@ import (
 	"unicode"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/junit"
 	"github.com/labmesh/labmesh/output"
 )
 
@@ -55,6 +56,18 @@ func yields(reason string) bool {
 	return inUse(reason) || held.MatchString(strings.ToLower(reason[:min(len(reason), reasonMax)]))
 }
 
+// taken is how a test fails that wants a device, a lock or a piece of shared memory that another has.
+var taken = regexp.MustCompile(`(?i)device or resource busy|device\S* (is|are|is/are) busy|lock \S+ could not be acquired|could not exclusively lock`)
+
+// lacksTurn reports whether a test has failed for such a thing, and not for one in the directory that it has to itself.
+func lacksTurn(message, own string) bool {
+	reason := junit.Reason(message)
+	from := func(place string) bool { return strings.Contains(message, place) }
+	return !strings.Contains(reason, own) && (taken.MatchString(reason) ||
+		strings.HasPrefix(reason, "BlockingIOError") && (from("flock(") || from("lockf(")) ||
+		strings.HasPrefix(reason, "FileExistsError") && from("shared_memory.py"))
+}
+
 // Turns knows which test programs of each suite run on a worker, and asks for those of others on its machine. They run side by
 // side until one finds a port in use. Then they take turns, and that one runs again: at home it has the machine's ports to itself.
 // The zero value is ready to use, by several goroutines too.
@@ -80,6 +93,7 @@ type turn struct {
 
 	searched [2]int64  // of stdout and stderr
 	suspect  bool      // it has printed that a port is in use
+	said     bool      // so has the test at hand
 	reached  []int     // ports that it has connected to since its last verdict
 	intruded bool      // one of them is another program's
 	common   bool      // it talks to a server that another program talks to, and may have started
@@ -160,14 +174,16 @@ func (t *turn) crowded() bool {
 	return t.company
 }
 
-// disturbed reports whether the program has bound a fixed port that another has too, or may have had before it gave way.
-func (t *turn) disturbed() bool {
-	if len(t.seat.bound) == 0 || t.seat.number == 0 {
-		return false
-	}
+// single reports whether the programs of its suite take turns by now.
+func (t *turn) single() bool {
 	t.of.mu.Lock()
 	defer t.of.mu.Unlock()
-	return t.crowd.single || t.seat.awaited() || t.seat.shares(t.seat.bound...)
+	return t.crowd.single || t.seat.awaited()
+}
+
+// disturbed reports whether the program has bound a fixed port that another has too, or may have had before it gave way.
+func (t *turn) disturbed() bool {
+	return len(t.seat.bound) > 0 && t.seat.number > 0 && (t.single() || t.seat.shares(t.seat.bound...))
 }
 
 // reach takes in that the program has connected to a port.
@@ -270,9 +286,9 @@ func (c *chunk) clashes(v verdict) bool {
 	for _, port := range t.reached {
 		t.lookAt(port)
 	}
-	intruded := t.intruded
-	t.reached, t.intruded, t.suspect = nil, false, t.suspect || intruded
-	if v.verdict == labmesh.TestSkipped && (intruded || t.of != nil && yields(v.message)) {
+	intruded, said := t.intruded, t.said
+	t.reached, t.intruded, t.said, t.suspect = nil, false, false, t.suspect || intruded || said
+	if v.verdict == labmesh.TestXFailed && (intruded || said) || v.verdict == labmesh.TestSkipped && (intruded || t.of != nil && yields(v.message)) {
 		c.portTaken()
 	}
 	if v.verdict.Bad() && t.of != nil {
@@ -281,7 +297,9 @@ func (c *chunk) clashes(v verdict) bool {
 			t.suspect = t.suspect || size > t.searched[i] && inUse(c.printedSince(s, t.searched[i], searchedMax))
 			t.searched[i] = size
 		}
-		if t.suspect || inUse(v.message) || t.disturbed() || t.common && serverGone.MatchString(v.message) {
+		lostServer := (t.common || t.single()) && serverGone.MatchString(v.message)
+		othersServer := t.servers.ofTests || t.servers.shared != 0 && t.single() // who started it may have given way just then
+		if t.suspect || inUse(v.message) || lacksTurn(v.message, c.a.TMPDIR()) || lostServer || othersServer || t.disturbed() {
 			c.portTaken()
 		}
 	}

@@ -4,6 +4,10 @@ import (
 	"crypto/rand"
 	"runtime"
 	"testing"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/output"
+	"github.com/labmesh/labmesh/worker"
 )
 
 func TestProgramsSayInManyWaysThatAPortIsInUse(t *testing.T) {
@@ -17,6 +21,42 @@ func TestProgramsSayInManyWaysThatAPortIsInUse(t *testing.T) {
 	} {
 		if inUse(text) != want {
 			t.Errorf("%q: %v", text, !want)
+		}
+	}
+}
+
+func TestFailuresSayInManyWaysThatAnotherHasADevice(t *testing.T) {
+	t.Parallel()
+	for message, want := range map[string]bool{
+		"E   OSError: [Errno 16] Device or resource busy: '/dev/video0'":                           true,
+		"a_test.go:9: open /dev/ttyUSB0: device or resource busy":                                  true,
+		"E   RuntimeError: CUDA error: CUDA-capable device(s) is/are busy or unavailable":          true,
+		"E   filelock._error.Timeout: The file lock '/run/a.lock' could not be acquired.":          true,
+		">   fcntl.flock(f, LOCK_NB)\nE   BlockingIOError: [Errno 11] Resource unavailable":        true,
+		"E   FileExistsError: [Errno 17] File exists: '/a'\nshared_memory.py:104: FileExistsError": true,
+		"E   filelock._error.Timeout: The file lock '/tmp/own/a.lock' could not be acquired.":      false,
+		">   s.recv(1)\nE   BlockingIOError: [Errno 11] Resource unavailable":                      false,
+		"    # device or resource busy\nE   assert 1 == 2":                                         false,
+	} {
+		if got := lacksTurn(message, "/tmp/own"); got != want {
+			t.Errorf("%s: %v", message, got)
+		}
+	}
+}
+
+// TestALostServerCountsOnceOthersTakeTurns: the program's own could not start, and that of the other has ended before it was reached.
+func TestALostServerCountsOnceOthersTakeTurns(t *testing.T) {
+	t.Parallel()
+	for _, single := range []bool{false, true} {
+		var turns Turns
+		c := &chunk{a: worker.Attempt{Output: output.New(t.TempDir())}, turn: &turn{mark: func([]byte) {}}}
+		other := &turn{mark: func([]byte) {}}
+		turns.enter("s", c.turn)
+		if turns.enter("s", other); single {
+			other.crowded()
+		}
+		if got := c.clashes(verdict{verdict: labmesh.TestFailed, message: "ConnectionRefusedError"}); got != single {
+			t.Errorf("they take turns: %v; it runs again: %v", single, got)
 		}
 	}
 }
