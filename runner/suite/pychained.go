@@ -54,7 +54,7 @@ func chainedFiles(root string, list []collected) []collected {
 	}
 	defer dir.Close()
 	chained, shared, numbered := map[string]bool{}, map[string][]string{}, numberedFiles(list)
-	steady, modules := map[string]bool{}, pyModules{dir, map[string]*pyFile{}, map[string]bool{}}
+	steady, modules := map[string]bool{}, pyModules{dir, map[string]bool{}, map[string]*pyFile{}}
 	across := pyAcross{root: dir, leads: map[string]string{}, places: map[string]string{}}
 	for _, one := range list {
 		if _, known := chained[one.File]; !known && strings.HasSuffix(one.File, ".py") {

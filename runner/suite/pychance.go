@@ -28,9 +28,7 @@ func numberedFiles(list []collected) map[string]bool {
 	return files
 }
 
-func pyShuffles(line string) bool {
-	return pyChance.MatchString(line) && !strings.Contains(line, "sorted(")
-}
+func pyShuffles(text string) bool { return strings.Contains(text, "shuffle(") }
 
 // draws reports whether the file seems to ask for a number that each interpreter has anew, while its tests are collected.
 func (p *pyFile) draws() bool {
@@ -48,38 +46,40 @@ func (p *pyFile) collects(tests *pyFile, such func(line string) bool) bool {
 	})
 }
 
-// pyModules reads the modules below a root, each once.
+// pyModules knows of the modules below a root, by their paths.
 type pyModules struct {
-	root    *os.Root
-	known   map[string]*pyFile
-	drawing map[string]bool
+	root      *os.Root
+	drawing   map[string]bool
+	shuffling map[string]*pyFile // empty for one that never does
 }
 
 // draws reports whether a file of tests draws, or a module near it.
 func (m pyModules) draws(name string, file *pyFile) bool {
 	return file.draws() || slices.ContainsFunc(pyNear(name, file), func(other string) bool {
 		if _, known := m.drawing[other]; !known {
-			m.drawing[other] = m.read(other).draws()
+			m.drawing[other] = readPython(pySource(m.root, other), nil).draws()
 		}
 		return m.drawing[other]
 	})
 }
 
-// byChance reports whether a list is shuffled, or made of a set, while the tests of a file are collected: there, near it, or in a
-// module that it imports by its path from the root.
+// byChance reports whether a file shuffles a list, or makes one of a set, while its tests are collected. So does a shuffle near it, or in
+// a module that it imports by its path from the root. Their sets do not count: too many are for something else.
 func (m pyModules) byChance(name string, file *pyFile) bool {
 	others := pyNear(name, file)
 	for _, dotted := range pyImported(file, " ,()") {
 		others = append(others, strings.ReplaceAll(dotted, ".", "/")+".py")
 	}
-	return file.collects(file, pyShuffles) || slices.ContainsFunc(others, func(other string) bool { return m.read(other).collects(file, pyShuffles) })
-}
-
-func (m pyModules) read(name string) *pyFile {
-	if m.known[name] == nil {
-		m.known[name] = readPython(pySource(m.root, name), nil)
-	}
-	return m.known[name]
+	own := func(line string) bool { return pyChance.MatchString(line) && !strings.Contains(line, "sorted(") }
+	return file.collects(file, own) || slices.ContainsFunc(others, func(other string) bool {
+		if m.shuffling[other] == nil {
+			m.shuffling[other] = &pyFile{}
+			if text := pySource(m.root, other); pyShuffles(text) {
+				m.shuffling[other] = readPython(text, nil)
+			}
+		}
+		return m.shuffling[other].collects(file, pyShuffles)
+	})
 }
 
 // pyNear are the paths that the conftest.py above a file would have, and the modules beside it that it imports.

@@ -42,6 +42,7 @@ func TestNumberedTestsThatAnotherModuleShufflesStayTogether(t *testing.T) {
 		{"import app.data\nALL = app.data.cases()", "app/data.py", function, true},
 		{"", "conftest.py", "def pytest_generate_tests(metafunc):\n    random.shuffle(ALL)", true},
 		{"from app.data import cases", "app/data.py", function, false},
+		{"", "conftest.py", "SKIP = list(set(ALL))", false},
 		{"", "tests/data.py", "random.shuffle(ALL)", false},
 		{"", "conftest.py", "def pytest_collection_modifyitems(items):\n    random.shuffle(items)", false},
 	} {
