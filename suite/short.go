@@ -21,7 +21,14 @@ type file struct {
 	drift estimate.Drift
 }
 
-// late reports whether its cases have taken so much longer than in earlier runs that it is worth parting. A case has no file until it is arranged.
+// took takes in how many seconds at speed 1 one of its cases took, and did before. A case that nobody has collected has no file.
+func (f *file) took(before, seconds float64) {
+	if f != nil {
+		f.drift.Took(before, seconds)
+	}
+}
+
+// late reports whether its cases have taken so much longer than in earlier runs that it is worth parting.
 func (f *file) late() bool { return f != nil && f.drift.Late() >= partWorth }
 
 // over is how many seconds at speed 1 each of its cases is thought to take longer than in earlier runs.

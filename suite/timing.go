@@ -21,7 +21,7 @@ func (t *timing) learn(it *item, c *chunk, predicted float64, tc *labmesh.TestCa
 	if tc.Verdict == labmesh.TestCrashed && c.starts == nil {
 		seconds += w.start.Seconds * w.Speed() // of the interpreter that goes on
 	}
-	it.file.drift.Took(it.Case.Seconds, seconds)
+	it.file.took(it.Case.Seconds, seconds)
 	if it.Case.Seconds <= 0 {
 		t.times.Took(it.Case.work(), seconds)
 	}
