@@ -80,6 +80,7 @@ type divider struct {
 	t    *tailer  // of its events
 	s    *session // nil where its work stays as it is
 	open *change  // asked for while nobody knew what comes next
+	over bool     // it was told to run no more tests
 }
 
 // asked is where the next request comes in; nil while one is open.
@@ -127,6 +128,22 @@ func (d *divider) answer() {
 	}
 }
 
+// windUp has the interpreter end after the test at hand. It is called until that is done.
+func (d *divider) windUp() {
+	if d.none(); d.s == nil || d.over {
+		return
+	}
+	c := d.s.c
+	f, err := c.a.OpenShared(c.file(releasedName), os.O_WRONLY|os.O_APPEND)
+	if err != nil {
+		return
+	}
+	defer f.Close()
+	if d.over, _ = lock(f); d.over {
+		c.work.dismiss(f, upNext{Over: true, Now: true})
+	}
+}
+
 // none refuses the open request.
 func (d *divider) none() {
 	if d.open != nil {
@@ -139,7 +156,7 @@ func (d *divider) none() {
 // that the interpreter does not run, or the ones that it does, as was asked.
 func (d *division) divide(f *os.File, s *session, g *change) []string {
 	if !g.more && slices.Contains(g.cases, labmesh.NothingMore) {
-		d.dismiss(f)
+		d.dismiss(f, upNext{Over: true})
 		return nil
 	}
 	may := s.sparesOf(g.cases)
@@ -186,8 +203,8 @@ func (d *division) divide(f *os.File, s *session, g *change) []string {
 }
 
 // dismiss tells an interpreter that nothing more will come.
-func (d *division) dismiss(f *os.File) {
-	line, err := json.Marshal(upNext{Over: true})
+func (d *division) dismiss(f *os.File, how upNext) {
+	line, err := json.Marshal(how)
 	info, statErr := f.Stat()
 	if err != nil || statErr != nil {
 		return // its patience ends too
@@ -210,7 +227,7 @@ func lock(f *os.File) (bool, error) {
 
 // goesOn reports whether the interpreter will look once more what it is to run.
 func (s *session) goesOn() bool {
-	return len(s.ahead) > 0 && s.late == "" && !s.c.halted && !s.cancelled
+	return len(s.ahead) > 0 && s.late == "" && !s.c.halted && !s.cancelled && !s.c.clashed()
 }
 
 // waits reports whether the interpreter has run all it had, and waits for more.
@@ -247,6 +264,7 @@ func (s *session) prefers(id string) bool { return s.spares(id) || s.takes(id) &
 type upNext struct {
 	Next []string `json:"next"`
 	Over bool     `json:"over,omitempty"` // nothing more will come
+	Now  bool     `json:"now,omitempty"`  // nor is it to run what it still has
 }
 
 // forgo leaves cases to others.

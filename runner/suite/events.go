@@ -183,6 +183,10 @@ func (c *chunk) supervise(ctx context.Context, l *launched, path string, w watch
 			if t.read > eventsBytesMax {
 				failed = errTooMuch
 			}
+			if failed == nil && now.Before(c.turn.paths.tidies) {
+				work.windUp()
+				continue
+			}
 			if failed != nil || c.clashed() || w.look(now) {
 				l.stop(killing(w))
 				work.none()

@@ -26,9 +26,15 @@ var ofMachine = []*regexp.Regexp{
 	regexp.MustCompile(`os\.Remove(All)?\(("(/var)?/tmp/[^"]+"|filepath\.Join\(os\.TempDir\(\), "[^"]+"\))\)`),
 }
 
+// A file may also give a fixed path a name first.
+var (
+	namesPath    = regexp.MustCompile(`= "(/var)?/tmp/[^"]+"\n`)
+	changesFiles = regexp.MustCompile(`os\.(Remove|Mkdir\(|MkdirAll|WriteFile|Create\()`)
+)
+
 // usesMachine reports whether a test file names such a thing. At home no two programs of its package use that at the same time.
 func usesMachine(source []byte) bool {
-	return slices.ContainsFunc(ofMachine, func(sign *regexp.Regexp) bool { return sign.Match(source) })
+	return namesPath.Match(source) && changesFiles.Match(source) || slices.ContainsFunc(ofMachine, func(sign *regexp.Regexp) bool { return sign.Match(source) })
 }
 
 // checksLeaks is a TestMain that speaks of leaks, as one does that calls goleak.

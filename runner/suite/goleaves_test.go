@@ -68,6 +68,7 @@ func TestWhatAMachineHasOnceIsSeen(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]bool{
 		`sql.Open("pgx", "postgres://localhost/test")`: true, `dial("localhost:6379")`: true, `os.Getenv("TEST_DATABASE_URL")`: true, `os.RemoveAll("/tmp/db")`: true,
+		"const dir = \"/tmp/db\"\nos.RemoveAll(dir)": true, "want := \"/tmp/db\"\n": false,
 		`sql.Open("sqlite3", ":memory:")`: false, `dial("localhost:54321")`: false, `os.RemoveAll("/tmp/db" + id)`: false, `path.Base("/tmp/db")`: false,
 	} {
 		if usesMachine([]byte(text)) != want {

@@ -38,7 +38,8 @@ type plan struct {
 	FailFast   bool     `json:"fail_fast,omitempty"`
 	Quarantine []string `json:"quarantine,omitempty"`
 	HashSeed   string   `json:"hash_seed,omitempty"`
-	Repository string   `json:"repository,omitempty"` // by which tests import a root that is a package
+	Repository string   `json:"repository,omitempty"`   // by which tests import a root that is a package
+	Among      bool     `json:"among_others,omitempty"` // other programs of its suite may run on this machine meanwhile
 	planFiles
 }
 
@@ -210,6 +211,7 @@ func (c *pyChunk) writePlan(n int, p plan) (plan, error) {
 	p.Coverage, p.HashSeed = c.file(pyCoverOf+number), c.hashSeed()
 	p.Compiled, p.Released, p.Listed = c.file(compiledName), c.file(releasedName), c.file(listedName)
 	p.Repository, p.Temp = c.a.Task.Spec.Labels["repository"], c.a.TMPDIR()
+	p.Among = c.turn.seat.number > 0 && !c.a.Task.Spec.Requirements.Exclusive
 	if n > 0 {
 		p.Before = c.work.written
 	}

@@ -4,16 +4,18 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"net"
 	"runtime"
 	"slices"
+	"strconv"
 	"syscall"
 	"time"
 )
 
 // Several workers may run on one machine, and share its ports. Their programs know of one another by seats: abstract sockets of Linux,
 // which have the same reach as ports, and go with their process. Seat 0 is for a program that is to run alone. Each seat has one more
-// socket for each use of a port.
+// socket for each use of a port, or of a path.
 
 const (
 	seatsMax     = 256
@@ -21,7 +23,7 @@ const (
 	seatsAskedIn = 50 * time.Millisecond // again, by one who waits
 )
 
-// use is what a program does with a port, as the name of its socket has it.
+// use is what a program does with a port or a path, as the name of its socket has it.
 type use int
 
 const seated use = 0 // of no port: the seat itself
@@ -29,14 +31,18 @@ const seated use = 0 // of no port: the seat itself
 func binding(port int) use  { return use(port) }
 func reaching(port int) use { return use(-port) }
 
+// writing is above all ports.
+func writing(path string) use { return use(1<<30 | crc32.ChecksumIEEE([]byte(path))>>2) }
+
 func (u use) port() int { return int(max(u, -u)) }
 
 // seat is that of a test program among those of its suite on this machine.
 type seat struct {
-	suite  string
-	number int
-	held   map[use]*net.UnixConn // nil where it has none
-	bound  []use                 // also once it has left
+	suite   string
+	number  int
+	held    map[use]*net.UnixConn // nil where it has none
+	bound   []use                 // also once it has left
+	reached int                   // ports
 }
 
 func (s *seat) address(number int, u use) *net.UnixAddr {
@@ -75,10 +81,10 @@ func (s *seat) bind(port int) {
 	}
 }
 
-// reach lets them know that it has connected to one. Room is kept for those that it may yet bind.
+// reach lets them know that it has connected to one.
 func (s *seat) reach(port int) {
-	if len(s.held) <= portsMax {
-		s.claim(reaching(port))
+	if s.reached < portsMax && s.claim(reaching(port)) {
+		s.reached++
 	}
 }
 
@@ -91,6 +97,33 @@ func (s *seat) claim(u use) bool {
 		s.held[u] = conn
 	}
 	return err == nil
+}
+
+// tell lets those who have a use know that this program has it too, and reports whether there are any. The word outlasts this seat.
+func (s *seat) tell(u use) (some bool) {
+	for n := 1; n <= seatsMax; n++ {
+		if n == s.number || !s.taken(n, u) {
+			continue
+		}
+		some = true
+		if conn, err := net.DialUnix("unixgram", nil, s.address(n, seated)); err == nil {
+			_ = conn.SetWriteDeadline(time.Now().Add(wordWithin))
+			_, _ = fmt.Fprint(conn, int(u)) // where there is no room it has been told before
+			conn.Close()
+		}
+	}
+	return some
+}
+
+// told is a use of which another has told this program by a time from now; else it is seated.
+func (s *seat) told(within time.Duration) use {
+	conn, word := s.held[seated], make([]byte, len("2147483647"))
+	if conn == nil || conn.SetReadDeadline(time.Now().Add(within)) != nil {
+		return seated
+	}
+	n, _ := conn.Read(word) // there is none as a rule
+	u, _ := strconv.Atoi(string(word[:n]))
+	return use(u)
 }
 
 func (s *seat) leave() {

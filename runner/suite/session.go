@@ -65,6 +65,7 @@ const (
 	kindNextPort    = "next port"   // and it has bound the one after
 	kindBinds       = "binds"       // a fixed port
 	kindReached     = "reached"     // it has connected to a port of this machine that it never had
+	kindWrites      = "writes"      // to a fixed path
 	kindInUse       = "in use"      // a test has printed so, and the framework keeps that to itself
 	kindDone        = "done"
 	kindExiting     = "exiting" // its exit handlers begin
@@ -228,6 +229,8 @@ func (s *session) line(line []byte) {
 		s.c.turn.seat.bind(e.Port)
 	case kindReached:
 		s.c.turn.reach(e.Port)
+	case kindWrites:
+		s.c.turn.paths.add(&s.c.turn.seat, e.Text)
 	case kindInUse:
 		s.c.turn.said = true
 	case kindStopped:

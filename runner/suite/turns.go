@@ -8,6 +8,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -69,7 +70,7 @@ func lacksTurn(message, own string) bool {
 }
 
 // Turns knows which test programs of each suite run on a worker, and asks for those of others on its machine. They run side by
-// side until one finds a port in use. Then they take turns, and that one runs again: at home it has the machine's ports to itself.
+// side until one finds a port in use, or a file changed. Then they take turns, and that one runs again: at home it has the machine to itself.
 // The zero value is ready to use, by several goroutines too.
 type Turns struct {
 	mu     sync.Mutex
@@ -90,6 +91,8 @@ type turn struct {
 	company bool // another program of the suite ran meanwhile; under the lock of Turns
 	seat    seat
 	servers servers
+	paths   paths
+	began   time.Time
 
 	searched [2]int64  // of stdout and stderr
 	suspect  bool      // it has printed that a port is in use
@@ -154,6 +157,7 @@ func (t *turn) end() {
 	if t.of == nil {
 		return
 	}
+	t.paths.hear(&t.seat, time.Millisecond)
 	t.of.mu.Lock()
 	defer t.of.mu.Unlock()
 	t.seat.leave()
@@ -169,7 +173,7 @@ func (t *turn) crowded() bool {
 	}
 	t.of.mu.Lock()
 	defer t.of.mu.Unlock()
-	t.met(t.common || t.seat.awaited() || t.seat.shares(seated))
+	t.met(t.common || t.paths.shared != "" || t.seat.awaited() || t.seat.shares(seated))
 	t.crowd.single = t.crowd.single || t.company
 	return t.company
 }
@@ -226,6 +230,7 @@ func (c *chunk) await(ctx context.Context, name string, asked <-chan change) boo
 			wait = c.m.Turns().enter(c.conf.Suite, c.turn)
 		}
 		if wait == nil && c.turn.sit() {
+			c.turn.began = time.Now()
 			return true
 		}
 		select {
@@ -269,7 +274,11 @@ func (c *chunk) portTaken() {
 	}
 	c.turn.clashed = true
 	c.turn.mark(fmt.Append(nil, c.verdicts()))
-	const text = "a port or a device was in use while several programs of the suite ran on this machine: they take turns, and this one runs again"
+	text := "a port or a device was in use"
+	if path := c.turn.paths.shared; path != "" {
+		text, c.turn.paths.tidies = strconv.Quote(path)+" was written to", time.Now().Add(tidyWithin)
+	}
+	text += " while several programs of the suite ran on this machine: they take turns, and this one runs again"
 	c.a.Output.Write(output.Stderr, []byte("\n[labmesh: "+text+"]\n"))
 	c.warn(text)
 }
@@ -299,9 +308,21 @@ func (c *chunk) clashes(v verdict) bool {
 		}
 		lostServer := (t.common || t.single()) && serverGone.MatchString(v.message)
 		othersServer := t.servers.ofTests || t.servers.shared != 0 && t.single() // who started it may have given way just then
-		if t.suspect || inUse(v.message) || lacksTurn(v.message, c.a.TMPDIR()) || lostServer || othersServer || t.disturbed() {
+		if t.suspect || inUse(v.message) || lacksTurn(v.message, c.a.TMPDIR()) || lostServer || othersServer || t.disturbed() || t.lostPath(v.message, &c.dir) {
 			c.portTaken()
 		}
 	}
 	return c.clashed()
+}
+
+// lostPath reports whether a failure may come from a fixed path to which another program has written.
+func (t *turn) lostPath(message string, own *workDir) bool {
+	if t.paths.contested(&t.seat) {
+		return true
+	}
+	path := changedUnder(message, t.began, append([]string{own.temp, own.attempts}, own.names...))
+	if path != "" && t.crowded() {
+		t.paths.shared = path
+	}
+	return t.paths.shared != ""
 }

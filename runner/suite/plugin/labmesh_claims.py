@@ -14,7 +14,7 @@ class Claims:
 
     Whoever is asked to give tests back, or to have more of them run, locks the file in which their names are to be,
     learns from the events which test is next, and names others: one that is given back in a line, a list of more, or an
-    object with a list of those that are to come next."""
+    object with a list of those that are to come next. Another object says that it is over, perhaps even now."""
 
     def __init__(self, plan, events, name):
         self._file, self._read = Held(plan["released"], os.O_RDONLY), plan["released_before"]
@@ -101,6 +101,9 @@ class Claims:
                 tests += self._find(line, {})
             elif line.get("over"):
                 self.patience = 0
+                if line.get("now"):
+                    self._given.update(as_read(self._name(test)) for test in tests[at:])
+                    del tests[at:]
             else:
                 first = self._find(line["next"], {as_read(self._name(test)): test for test in tests[at:]})
                 self._drop(tests, at, set(line["next"]))

@@ -2,7 +2,7 @@
 
 An event is one line of JSON, appended to a file in one write. Only the process
 that was started writes: a child that a test forks and that runs on does not,
-except of ports.
+except of ports and paths.
 """
 import _imp
 import contextlib
@@ -25,7 +25,7 @@ ITEMS_MAX = 10  # in one event: events.go reads lines of 1 MiB, and a character 
 NAME_MAX = 2048  # bytes of a name, and of parameters, in the ledger
 PLACE = re.compile(r"^((?:\.\./)*)([^\s:/][^\s:]*\.py)(?=:\d+: )", re.MULTILINE)  # in a traceback of pytest
 TORN_DOWN = re.compile(r"\n(in teardown: (?:fixture |tearDown).{0,2000}\n)")  # suite/teardown.go goes by such a line
-OF_PORTS = ("taken", "next port", "binds", "reached")  # kinds of event
+OF_MACHINE = ("taken", "next port", "binds", "reached", "writes")  # kinds of event
 SURROGATE = re.compile("[\ud800-\udfff]")
 
 # Tests may replace these in their modules, and this code runs while their fixtures are up.
@@ -81,7 +81,7 @@ class Events:
         self._watch, self._ports = watch_ports, False  # whether they are watched
 
     def write(self, kind, **more):
-        if own.getpid() != first_pid and kind not in OF_PORTS:
+        if own.getpid() != first_pid and kind not in OF_MACHINE:
             return
         self._ports = self._ports or self._watch(self)
         more["e"] = kind

@@ -611,6 +611,7 @@ def main():
     from labmesh_compiled import keep_compiled, keep_rewritten
     from labmesh_installed import install
     from labmesh_listing import Listing
+    from labmesh_paths import watch_paths
     from labmesh_ports import watch_ports
     from labmesh_restart import Restarts
     from labmesh_start import give_way
@@ -623,6 +624,7 @@ def main():
     give_way()
     install(plan)
     keep_compiled(plan["compiled"])
+    watch_paths(plan, events)
     events.write("python", minor=sys.version_info.minor)
     events.write("modules", modules=machine.modules(helpers.here))
     import pytest

@@ -15,6 +15,7 @@ from labmesh_compiled import keep_compiled
 from labmesh_exit import leave, note_threads
 from labmesh_installed import install
 from labmesh_listing import Listing
+from labmesh_paths import watch_paths
 from labmesh_ports import watch_ports
 
 sys.path.remove(HERE)
@@ -199,6 +200,7 @@ def main():
     install(plan)
     keep_compiled(plan["compiled"])
     events = helpers.Events(plan["events"], watch_ports)
+    watch_paths(plan, events)
     events.write("python", minor=sys.version_info.minor)
     opts = options(plan.get("args") or [])
     sys.argv[:] = [os.path.basename(sys.executable) + " -m unittest", *plan.get("args", ())]  # as unittest leaves it

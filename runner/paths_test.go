@@ -1,0 +1,112 @@
+package runner_test
+
+import (
+	"crypto/rand"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/labmesh/labmesh/internal/must"
+	"github.com/labmesh/labmesh/output"
+	"github.com/labmesh/labmesh/runner/suite"
+)
+
+// hasPath keeps a directory until it is told by a file.
+const hasPath = `import os, shutil, sqlite3, time, unittest
+class T(unittest.TestCase):
+    def test_1(self): os.mkdir("FIXED"); sqlite3.connect("FIXED/db").close(); open("FIXED/f", "w").close()
+    def test_2(self):
+        while not os.path.exists("SIGNS/seen"): time.sleep(0.01)
+        shutil.rmtree("FIXED")
+`
+
+const wantsPath = `import os, pathlib, shutil, sqlite3, subprocess, tempfile, time, unittest
+def alone(): return not os.path.exists("FIXED/f")
+class T(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls): os.mkdir("SIGNS/left")
+    @classmethod
+    def tearDownClass(cls): os.rmdir("SIGNS/left")
+    def test_1(self): TEST
+    def test_2(self):
+        while WAITS and not os.path.exists("SIGNS/seen"): time.sleep(0.01)
+        time.sleep(WAITS)
+    def test_3(self): open("SIGNS/third", "x").close()
+`
+
+// fixedPath is a new one in /tmp, with a name that does not look drawn.
+func fixedPath(t *testing.T) string {
+	t.Helper()
+	path := "/tmp/labmesh-test-" + rand.Text()
+	t.Cleanup(func() { must.Do(t, os.RemoveAll(path)) })
+	return path
+}
+
+// TestProgramsThatWriteToOnePathTakeTurns: the one that fails runs no more tests, tears down what it has made, and runs again alone.
+func TestProgramsThatWriteToOnePathTakeTurns(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	if runtime.GOOS != "linux" {
+		t.Skip("there are no abstract sockets")
+	}
+	const quietly = "os.makedirs('FIXED', exist_ok=True); "
+	for name, c := range map[string]struct {
+		framework suite.Framework
+		test      string
+		turns     bool
+	}{
+		"a file":             {suite.Pytest, quietly + "open('FIXED/g', 'w').close(); assert alone()", true},
+		"under unittest":     {suite.Unittest, quietly + "pathlib.Path('FIXED/g').write_text(''); assert alone()", true},
+		"a database":         {suite.Pytest, quietly + "sqlite3.connect(pathlib.Path('FIXED/db')).close(); assert alone()", true},
+		"from there":         {suite.Pytest, quietly + "os.chdir('FIXED'); open('g', 'w').close(); assert alone()", true},
+		"a directory":        {suite.Unittest, "os.mkdir('FIXED')", true},
+		"another program":    {suite.Pytest, "subprocess.run(['mkdir', 'FIXED'], check=True, env={'LC_ALL': 'C', 'PATH': os.environ['PATH']})", true},
+		"it reads":           {suite.Pytest, "open('FIXED/f').close(); assert alone()", false},
+		"it appends":         {suite.Pytest, "open('FIXED/f', 'a').close(); assert alone()", false},
+		"another path":       {suite.Pytest, "open('FIXED.2', 'w').close(); os.remove('FIXED.2'); assert alone()", false},
+		"it is there anyway": {suite.Pytest, quietly + "assert alone()", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			first, second, signs := newBed(t), newBed(t), t.TempDir()
+			fill := strings.NewReplacer("FIXED", fixedPath(t), "SIGNS", signs, "WAITS", map[bool]string{false: "0", true: "1"}[c.turns]).Replace
+			conf := suite.Config{Suite: rand.Text(), Framework: c.framework, Cases: ids("test_a.py::T::test_1 test_a.py::T::test_2")}
+			holder := first.attempt(t, map[string]string{"test_a.py": fill(hasPath)}, conf)
+			conf.Cases = ids("test_a.py::T::test_1 test_a.py::T::test_2 test_a.py::T::test_3")
+			a := second.attempt(t, map[string]string{"test_a.py": fill(strings.Replace(wantsPath, "TEST", c.test, 1))}, conf)
+			held, ended := make(chan chunk), make(chan chunk, 1)
+			go func() { held <- first.run(t, holder) }()
+			until(t, func() bool { _, err := os.Stat(fill("FIXED/f")); return err == nil })
+			go func() { ended <- second.run(t, a) }()
+			said := func() bool {
+				return strings.Contains(a.Output.Excerpt(output.Stderr).Text, fill(`"FIXED" was written to`))
+			}
+			until(t, func() bool { return len(ended) > 0 || said() })
+			must.Do(t, os.WriteFile(filepath.Join(signs, "seen"), nil, 0o600))
+			if other, got := <-held, <-ended; !other.outcome.OK || got.outcome.OK != c.turns || said() != c.turns || strings.Count(got.verdicts(), "passed") < 2 {
+				t.Error(other.verdicts(), got.verdicts(), a.Output.Excerpt(output.Stderr).Text)
+			}
+		})
+	}
+}
+
+// TestOnlyInterpretersThatMayHaveCompanyAreAudited: the hook makes id and copy.deepcopy slower.
+func TestOnlyInterpretersThatMayHaveCompanyAreAudited(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS != "linux" {
+		t.Skip("there are no abstract sockets")
+	}
+	for _, exclusive := range []bool{false, true} {
+		b, path := newBed(t), fixedPath(t)
+		a := b.attempt(t, map[string]string{"test_a.py": "import unittest\nclass T(unittest.TestCase):\n    def test_a(self): open('" + path + "', 'w').close()\n"},
+			suite.Config{Suite: rand.Text(), Framework: suite.Unittest, Cases: ids("test_a.py::T::test_a")})
+		a.Task.Spec.Requirements.Exclusive = exclusive
+		b.run(t, a)
+		events := string(must.Get(os.ReadFile(filepath.Join(a.Tmp(), "labmesh-suite", "events.0")))(t))
+		if want := map[bool]int{false: 1}[exclusive]; strings.Count(events, `"writes"`) != want || strings.Count(events, path) != want {
+			t.Errorf("exclusive: %v\n%s", exclusive, events)
+		}
+	}
+}
