@@ -81,26 +81,28 @@ func TestProgramsThatNeedOnePortTakeTurns(t *testing.T) {
 		file, text string
 		want       string
 	}{
-		"pytest":                       {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", bindsInPython + "        bind().close()\n", inPython + "passed\n"},
-		"another worker":               {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", bindsInPython + "        bind().close()\n", inPython + "passed\n"},
-		"another worker, in Go":        {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + "if bind() == nil { log.Fatal() } }", inGo + "passed\n"},
-		"it looks first, and ends":     {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", bindsInPython + looks, inPython + "passed\n"},
-		"a share":                      {suite.Config{Framework: suite.Pytest, Share: &suite.Share{Parts: 1}}, "test_a.py", bindsInPython + "        bind().close()\n", inPython + "passed\n"},
-		"a thread that dies of it":     {suite.Config{Framework: suite.Unittest, Cases: python}, "test_a.py", bindsInPython + quiet, inPython + "passed\n"},
-		"a server that said so before": {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", strings.Replace(bindsInPython, "T.before = True", child, 1), inPython + "passed\n"},
-		"as a file is imported":        {suite.Config{Framework: suite.Unittest, Cases: python}, "test_a.py", bindsInPython + "bind()\n", inPython + "passed\n"},
-		"an end that fails alone too":  {suite.Config{Framework: suite.Unittest, Cases: ids("test_a.py::T::test_1")}, "test_a.py", bindsInPython + "import atexit, os; atexit.register(lambda: (print('address in use'), os._exit(3)))\n", "test_a.py::T::test_1 passed\nunittest:: error\n"},
-		"a failure that is expected":   {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", strings.Replace(bindsInPython, "    def test_3", "    @__import__('pytest').mark.xfail\n    def test_3", 1) + "        " + child + "; assert T.before\n", inPython + "xpassed\n"},
-		"a port of its own":            {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", bindsInPython + "        s = bind()\n        bind()\n", inPython + "failed\n"},
-		"go":                           {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + "if bind() == nil { t.Fail() } }", inGo + "passed\n"},
-		"go skips itself":              {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + `l, err := net.Listen("tcp", "127.0.0.1:PORT"); if l == nil { t.Skip(err) } }`, inGo + "passed\n"},
-		"it skips itself alone too":    {suite.Config{Framework: suite.Unittest, Cases: python}, "test_a.py", bindsInPython + "        self.skipTest('the camera is busy')\n", inPython + "skipped\n"},
-		"go ends its program":          {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + "if bind() == nil { log.Fatal() } }", inGo + "passed\n"},
-		"go said so before":            {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", strings.Replace(bindsInGo, "before = true", "before = bind() != nil", 1) + "}", inGo + "passed\n"},
-		"go fails alone too":           {suite.Config{Framework: suite.Go, Cases: ids(".::Test1")}, "a_test.go", bindsInGo + "}\nfunc TestMain(m *testing.M) { m.Run(); log.Fatal(`address in use`) }", ".::Test1 passed\n.:: error\n"},
-		"go dies side by side":         {suite.Config{Framework: suite.Go, Args: ids("-parallel=2"), Cases: ids(".::TestA .::TestB")}, "a_test.go", sideBySide, ".::TestA passed\n.::TestB passed\n.:: error\n"},
-		"go has it itself":             {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + "if l := bind(); bind() == nil { t.Error(l) } }", inGo + "failed\n"},
-		"a command":                    {suite.Config{Framework: suite.Command, Command: ids("{file} {junit}"), Files: ids("a.sh")}, "a.sh", command, "a.sh::a passed\n"},
+		"pytest":                        {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", bindsInPython + "        bind().close()\n", inPython + "passed\n"},
+		"another worker":                {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", bindsInPython + "        bind().close()\n", inPython + "passed\n"},
+		"another worker, in Go":         {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + "if bind() == nil { log.Fatal() } }", inGo + "passed\n"},
+		"it looks first, and ends":      {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", bindsInPython + looks, inPython + "passed\n"},
+		"memory":                        {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", bindsInPython + "        if not socket.socket().connect_ex(('127.0.0.1', PORT)): raise MemoryError\n", inPython + "passed\n"},
+		"memory, as a file is imported": {suite.Config{Framework: suite.Unittest, Cases: python}, "test_a.py", bindsInPython + "if not socket.socket().connect_ex(('127.0.0.1', PORT)): raise MemoryError\n", inPython + "passed\n"},
+		"a share":                       {suite.Config{Framework: suite.Pytest, Share: &suite.Share{Parts: 1}}, "test_a.py", bindsInPython + "        bind().close()\n", inPython + "passed\n"},
+		"a thread that dies of it":      {suite.Config{Framework: suite.Unittest, Cases: python}, "test_a.py", bindsInPython + quiet, inPython + "passed\n"},
+		"a server that said so before":  {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", strings.Replace(bindsInPython, "T.before = True", child, 1), inPython + "passed\n"},
+		"as a file is imported":         {suite.Config{Framework: suite.Unittest, Cases: python}, "test_a.py", bindsInPython + "bind()\n", inPython + "passed\n"},
+		"an end that fails alone too":   {suite.Config{Framework: suite.Unittest, Cases: ids("test_a.py::T::test_1")}, "test_a.py", bindsInPython + "import atexit, os; atexit.register(lambda: (print('address in use'), os._exit(3)))\n", "test_a.py::T::test_1 passed\nunittest:: error\n"},
+		"a failure that is expected":    {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", strings.Replace(bindsInPython, "    def test_3", "    @__import__('pytest').mark.xfail\n    def test_3", 1) + "        " + child + "; assert T.before\n", inPython + "xpassed\n"},
+		"a port of its own":             {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", bindsInPython + "        s = bind()\n        bind()\n", inPython + "failed\n"},
+		"go":                            {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + "if bind() == nil { t.Fail() } }", inGo + "passed\n"},
+		"go skips itself":               {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + `l, err := net.Listen("tcp", "127.0.0.1:PORT"); if l == nil { t.Skip(err) } }`, inGo + "passed\n"},
+		"it skips itself alone too":     {suite.Config{Framework: suite.Unittest, Cases: python}, "test_a.py", bindsInPython + "        self.skipTest('the camera is busy')\n", inPython + "skipped\n"},
+		"go ends its program":           {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + "if bind() == nil { log.Fatal() } }", inGo + "passed\n"},
+		"go said so before":             {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", strings.Replace(bindsInGo, "before = true", "before = bind() != nil", 1) + "}", inGo + "passed\n"},
+		"go fails alone too":            {suite.Config{Framework: suite.Go, Cases: ids(".::Test1")}, "a_test.go", bindsInGo + "}\nfunc TestMain(m *testing.M) { m.Run(); log.Fatal(`address in use`) }", ".::Test1 passed\n.:: error\n"},
+		"go dies side by side":          {suite.Config{Framework: suite.Go, Args: ids("-parallel=2"), Cases: ids(".::TestA .::TestB")}, "a_test.go", sideBySide, ".::TestA passed\n.::TestB passed\n.:: error\n"},
+		"go has it itself":              {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + "if l := bind(); bind() == nil { t.Error(l) } }", inGo + "failed\n"},
+		"a command":                     {suite.Config{Framework: suite.Command, Command: ids("{file} {junit}"), Files: ids("a.sh")}, "a.sh", command, "a.sh::a passed\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -218,6 +220,20 @@ func TestAPortThatOthersHaveFailsATestAtOnce(t *testing.T) {
 	c.want(t, "test_a.py::T::test_3", labmesh.TestFailed, "already in use")
 	if strings.Contains(string(c.outcome.Result), "take turns") {
 		t.Errorf("%s", c.outcome.Result)
+	}
+}
+
+// TestAFailureSaysThatMemoryRanOut, for whoever runs the suite, unless the task has a limit of its own.
+func TestAFailureSaysThatMemoryRanOut(t *testing.T) {
+	t.Parallel()
+	for _, limits := range []*labmesh.Limits{nil, {MemoryGB: 4}} {
+		b := newBed(t)
+		a := b.attempt(t, map[string]string{"test_a.py": bindsInPython + "        bytearray(1 << 60)\n"},
+			suite.Config{Suite: rand.Text(), Framework: suite.Unittest, Cases: ids("test_a.py::T::test_1 test_a.py::T::test_3")})
+		a.Task.Spec.Limits = limits
+		if c := b.run(t, a); len(c.cases) != 2 || strings.HasSuffix(c.cases["test_a.py::T::test_3"].Message, "\n--- this worker ran out of memory ---") != (limits == nil) {
+			t.Errorf("%+v: %+v %+v", limits, c.cases, c.outcome)
+		}
 	}
 }
 

@@ -84,9 +84,13 @@ type Worker struct {
 	Gauged float64
 	// Traits are what any test may be for: its platform and its devices.
 	Traits []string
+	Memory Memory
 
 	Collects bool // it is yet to say which cases it has
 }
+
+// Memory is that of a worker in GiB, and that of its largest GPU. What is 0 is not known.
+type Memory struct{ Host, Device float64 }
 
 // Options say how a suite is run.
 type Options struct {

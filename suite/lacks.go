@@ -17,6 +17,8 @@ var (
 		`requires cgo|C compiler|no space left on device|module requires Go|invalid go version|unknown (directive|block type): (tool|godebug)|is not in (GOROOT|std) `)
 	// oldPython has the minor version that the project requires, where the worker has an older one.
 	oldPython = regexp.MustCompile(`\n--- this worker has Python 3\.\d+, and the project requires 3\.(\d+) ---`)
+	// noMemory has the words for a GPU, where it was that.
+	noMemory = regexp.MustCompile(`\n--- (the GPU of )?this worker ran out of memory ---`)
 	// notKnown has options and marks that the suite uses.
 	notKnown = regexp.MustCompile(`\n--- pytest on this worker does not know: (.*) ---`)
 	// cLack is a header or a library that is missing.
@@ -43,6 +45,7 @@ type want struct {
 	build  bool
 	c      bool // for that, a library of C
 	gpu    bool
+	memory bool   // with gpu, of that
 	plugin bool   // of pytest
 	name   string // as in [List.Has]
 
@@ -53,7 +56,9 @@ type want struct {
 
 // wantOf reads that from its reason. An error that led to another one does not count: the fault may be in the code that does without.
 func wantOf(r Run) want {
-	switch {
+	switch starved := noMemory.FindStringSubmatch(r.Message); {
+	case starved != nil && r.Verdict.Bad() && !tornDown(r):
+		return want{memory: true, gpu: starved[1] != ""}
 	case r.Verdict != labmesh.TestFailed && r.Verdict != labmesh.TestError, tornDown(r):
 		return want{}
 	case r.Verdict == labmesh.TestError && unbuilt(r.Message):
@@ -94,13 +99,21 @@ func (l *List) Python() (minor int) {
 // build the rest would prove nothing.
 func (m *machine) supplies(other *machine, w want) bool {
 	more := func(name string) bool { return name != "" && len(other.has) > 0 && m.has[name] && !other.has[name] }
-	if w.c {
+	switch {
+	case w.c:
 		return m.platform() == other.platform() && (m.has["gcc"] || m.has["clang"])
+	case w.memory && w.gpu:
+		return larger(m.memory.Device, other.memory.Device)
+	case w.memory:
+		return larger(m.memory.Host, other.memory.Host)
 	}
 	suits := w.python > 0 && m.python >= w.python || slices.ContainsFunc(strings.Split(w.unknown, ", "), more)
 	return w.build || w.gpu && beyond(m.traits, other.traits) || w.plugin && m.plugsMore(other) || more(w.name) ||
 		suits && !beyond(other.traits, m.traits) // else the fault may be in code for a device or platform
 }
+
+// larger reports whether one memory is worth a try where another ran out. Machines that are alike differ by a few percent.
+func larger(gb, than float64) bool { return than > 0 && gb >= 1.25*than }
 
 // plugins are those of pytest in a list, and its own version.
 func (l *List) plugins() []string {

@@ -93,6 +93,37 @@ func TestACaseRunsWhereItIsNotExpectedToFail(t *testing.T) {
 }
 
 // TestNamesThatDifferByASmallNumberAreTwoTests, unless their file draws numbers.
+func TestACaseThatRanOutOfMemoryGoesWhereThereIsMore(t *testing.T) {
+	t.Parallel()
+	const host, device = "boom\n--- this worker ran out of memory ---", "boom\n--- the GPU of this worker ran out of memory ---"
+	for _, c := range []struct {
+		verdict labmesh.TestVerdict
+		message string
+		other   suite.Memory
+		moves   bool
+	}{
+		{labmesh.TestFailed, host, suite.Memory{Host: 16}, true},
+		{labmesh.TestCrashed, host, suite.Memory{Host: 16}, true},
+		{labmesh.TestFailed, host, suite.Memory{Host: 8.2, Device: 24}, false},
+		{labmesh.TestFailed, device, suite.Memory{Host: 4, Device: 24}, true},
+		{labmesh.TestFailed, device, suite.Memory{Host: 256}, false},
+		{labmesh.TestCrashed, "boom", suite.Memory{Host: 256, Device: 24}, false},
+	} {
+		q, small := suite.New(casesOf("a"), suite.Options{}), suite.Worker{ID: "w1", Slots: 1, Memory: suite.Memory{Host: 8, Device: 4}}
+		q.SetWorkers([]suite.Worker{small})
+		q.Listed(suite.List{By: "w1", Cases: casesOf("a")})
+		first, src, failed := hand(t, q, start), suite.Source{Task: "t", Worker: "w1"}, record("a", c.verdict)
+		q.SetWorkers([]suite.Worker{small, {ID: "w2", Slots: 1, Memory: c.other}})
+		q.Listed(suite.List{By: "w2", Cases: casesOf("a")})
+		failed.Message = c.message
+		q.Recorded(first.ID, src, 0, []labmesh.TestCase{failed}, start)
+		q.Ended(first.ID, src, suite.End{Started: true, Cause: labmesh.CauseExit}, start)
+		if (q.Counts().Bad == 0) != c.moves || c.moves && hand(t, q, start).Worker != "w2" {
+			t.Errorf("%+v: %+v", c, q.Counts())
+		}
+	}
+}
+
 func TestNamesThatDifferByASmallNumberAreTwoTests(t *testing.T) {
 	t.Parallel()
 	for params, two := range map[[2]string]bool{

@@ -25,7 +25,8 @@ type listers uint64
 
 // machine is what tells a worker from others.
 type machine struct {
-	traits  []string        // see [Worker.Traits]
+	traits  []string // see [Worker.Traits]
+	memory  Memory
 	has     map[string]bool // see [List.Has]
 	python  int             // see [List.Python]
 	plugins []string

@@ -189,6 +189,9 @@ func (c *chunk) record(v verdict) {
 		}
 		c.ended[v.id] = true
 	}
+	if v.verdict.Bad() {
+		v.message += c.turn.starved(v.message)
+	}
 	t := labmesh.TestCase{Suite: c.conf.Suite, Framework: c.label, File: clipName(v.file), Name: clipName(v.name), Params: clipName(v.params),
 		Verdict: v.verdict, Seconds: max(v.seconds, 0), Try: max(c.conf.Try, 1), Message: c.message(v.message, v.properties...), Log: v.log}
 	t.Quarantined = v.pardoned || v.id != "" && (c.quarantine[v.id] || (c.conf.Share != nil || len(c.a.Secrets) > 0) && likeAny(c.conf.Quarantine, v.id)) || v.file != "" && c.quarantine[v.file] || c.quarantine[v.file+"::"+v.name]

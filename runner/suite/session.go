@@ -177,7 +177,9 @@ func (s *session) line(line []byte) {
 		}
 	case kindError:
 		if inUse(e.Text) {
-			s.c.portTaken()
+			s.c.clash(forPort)
+		} else if s.c.turn.starved(e.Text) != "" {
+			s.c.clash(forMemory)
 		}
 		why := cmp.Or(e.Text, "it could not be collected") // lists know an error by its text
 		if s.ahead == nil {

@@ -6,71 +6,23 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"regexp"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
-	"unicode"
 
 	"github.com/labmesh/labmesh"
-	"github.com/labmesh/labmesh/junit"
 	"github.com/labmesh/labmesh/output"
 )
 
 const (
-	crowdsMost   = 64      // suites of which it is remembered that they take turns, while none of their programs runs
-	searchedMax  = 1 << 20 // bytes at the end of a program's output in which a failure is looked into
-	reasonMax    = 200     // bytes of the reason of a skip that are looked into
-	portWordsMax = 80      // bytes after the word "port" that may say that it is taken
+	crowdsMost  = 64      // suites of which it is remembered that they take turns, while none of their programs runs
+	searchedMax = 1 << 20 // bytes at the end of a program's output in which a failure is looked into
 
 	nextPortWithin = 100 * time.Millisecond // an interpreter that looks for a free port tries the next
 )
 
-// portBusy is what follows the word "port" where a program has looked by itself whether one is free.
-var portBusy = regexp.MustCompile(`^(\S*\d\S* (on \S+ )?)?(is |was )?(already |still )?(in use|not free|busy|taken|occupied|allocated|bound)\b`)
-
-// inUse reports whether a program says that a port is taken. A pattern would take longer over its output than the test did.
-func inUse(text string) bool {
-	text = strings.ToLower(text)
-	if strings.Contains(text, "address already in use") || strings.Contains(text, "address in use") || strings.Contains(text, "eaddrinuse") {
-		return true
-	}
-	for before, rest, some := strings.Cut(text, "port "); some; before, rest, some = strings.Cut(rest, "port ") {
-		if strings.TrimRightFunc(before, unicode.IsLetter) == before && portBusy.MatchString(rest[:min(len(rest), portWordsMax)]) {
-			return true
-		}
-	}
-	return false
-}
-
-// serverGone is how a test fails whose server has ended.
-var serverGone = regexp.MustCompile(`Connection ?(refused|reset|RefusedError|ResetError)|RemoteDisconnected`)
-
-// held is how the reason of a skip says that another has a device or a lock.
-var held = regexp.MustCompile(`\b(is|are|device|resource|gpu|port) (busy|locked|held)\b|\bin use\b|already running|by another (process|instance)|not (acquire|get) .{0,20}lock`)
-
-// yields reports whether a test has skipped itself for what another program may have.
-func yields(reason string) bool {
-	reason, _, _ = strings.Cut(reason, "\n")
-	return inUse(reason) || held.MatchString(strings.ToLower(reason[:min(len(reason), reasonMax)]))
-}
-
-// taken is how a test fails that wants a device, a lock or a piece of shared memory that another has.
-var taken = regexp.MustCompile(`(?i)device or resource busy|device\S* (is|are|is/are) busy|lock \S+ could not be acquired|could not exclusively lock`)
-
-// lacksTurn reports whether a test has failed for such a thing, and not for one in the directory that it has to itself.
-func lacksTurn(message, own string) bool {
-	reason := junit.Reason(message)
-	from := func(place string) bool { return strings.Contains(message, place) }
-	return !strings.Contains(reason, own) && (taken.MatchString(reason) ||
-		strings.HasPrefix(reason, "BlockingIOError") && (from("flock(") || from("lockf(")) ||
-		strings.HasPrefix(reason, "FileExistsError") && from("shared_memory.py"))
-}
-
 // Turns knows which test programs of each suite run on a worker, and asks for those of others on its machine. They run side by
-// side until one finds a port in use, or a file changed. Then they take turns, and that one runs again: at home it has the machine to itself.
+// side until one lacks what another may have, such as a port. Then they take turns, and that one runs again: at home it has the machine to itself.
 // The zero value is ready to use, by several goroutines too.
 type Turns struct {
 	mu     sync.Mutex
@@ -92,7 +44,10 @@ type turn struct {
 	seat    seat
 	servers servers
 	paths   paths
+
 	began   time.Time
+	kills   int  // see [oomKills]; when it began
+	limited bool // it has a limit on memory of its own
 
 	searched [2]int64  // of stdout and stderr
 	suspect  bool      // it has printed that a port is in use
@@ -230,7 +185,8 @@ func (c *chunk) await(ctx context.Context, name string, asked <-chan change) boo
 			wait = c.m.Turns().enter(c.conf.Suite, c.turn)
 		}
 		if wait == nil && c.turn.sit() {
-			c.turn.began = time.Now()
+			c.turn.began, c.turn.kills = time.Now(), oomKills()
+			c.turn.limited = c.a.Task.Spec.Limits != nil && c.a.Task.Spec.Limits.MemoryGB > 0
 			return true
 		}
 		select {
@@ -256,7 +212,7 @@ func (c *pyChunk) followPort(kind string) {
 		t.refused, t.suspect = time.Time{}, true
 	default:
 		t.refused = time.Time{}
-		c.portTaken()
+		c.clash(forPort)
 	}
 }
 
@@ -267,18 +223,24 @@ func (c *pyChunk) givesWay(s *session) bool {
 		c.conf.Try <= 1 && len(c.conf.Places) == 0 && c.badCases() == 0
 }
 
-// portTaken takes in that the program at hand found a port in use.
-func (c *chunk) portTaken() {
-	if c.turn.clashed || c.turn.marked != nil || !c.turn.crowded() {
+// What a program may have come off badly for, in words for the user.
+const (
+	forPort   = "a port or a device was in use"
+	forMemory = "memory ran out"
+	forPath   = "%q was written to"
+)
+
+// clash takes in that the program at hand lacked something, if why says so. Where others of its suite may have had that, it is to run again.
+func (c *chunk) clash(why string) {
+	if why == "" || c.turn.clashed || c.turn.marked != nil || !c.turn.crowded() {
 		return
 	}
 	c.turn.clashed = true
 	c.turn.mark(fmt.Append(nil, c.verdicts()))
-	text := "a port or a device was in use"
-	if path := c.turn.paths.shared; path != "" {
-		text, c.turn.paths.tidies = strconv.Quote(path)+" was written to", time.Now().Add(tidyWithin)
+	if c.turn.paths.shared != "" {
+		c.turn.paths.tidies = time.Now().Add(tidyWithin)
 	}
-	text += " while several programs of the suite ran on this machine: they take turns, and this one runs again"
+	text := why + " while several programs of the suite ran on this machine: they take turns, and this one runs again"
 	c.a.Output.Write(output.Stderr, []byte("\n[labmesh: "+text+"]\n"))
 	c.warn(text)
 }
@@ -298,7 +260,7 @@ func (c *chunk) clashes(v verdict) bool {
 	intruded, said := t.intruded, t.said
 	t.reached, t.intruded, t.said, t.suspect = nil, false, false, t.suspect || intruded || said
 	if v.verdict == labmesh.TestXFailed && (intruded || said) || v.verdict == labmesh.TestSkipped && (intruded || t.of != nil && yields(v.message)) {
-		c.portTaken()
+		c.clash(forPort)
 	}
 	if v.verdict.Bad() && t.of != nil {
 		for i, s := range []output.Stream{output.Stdout, output.Stderr} {
@@ -306,23 +268,35 @@ func (c *chunk) clashes(v verdict) bool {
 			t.suspect = t.suspect || size > t.searched[i] && inUse(c.printedSince(s, t.searched[i], searchedMax))
 			t.searched[i] = size
 		}
-		lostServer := (t.common || t.single()) && serverGone.MatchString(v.message)
-		othersServer := t.servers.ofTests || t.servers.shared != 0 && t.single() // who started it may have given way just then
-		if t.suspect || inUse(v.message) || lacksTurn(v.message, c.a.TMPDIR()) || lostServer || othersServer || t.disturbed() || t.lostPath(v.message, &c.dir) {
-			c.portTaken()
-		}
+		c.clash(t.blames(v.message, &c.dir))
 	}
 	return c.clashed()
 }
 
-// lostPath reports whether a failure may come from a fixed path to which another program has written.
-func (t *turn) lostPath(message string, own *workDir) bool {
-	if t.paths.contested(&t.seat) {
-		return true
+// blames is what a failure with this message may have lacked for another program; "" where there is no sign of that.
+func (t *turn) blames(message string, own *workDir) string {
+	lostServer := (t.common || t.single()) && serverGone.MatchString(message)
+	othersServer := t.servers.ofTests || t.servers.shared != 0 && t.single() // who started it may have given way just then
+	if !t.paths.contested(&t.seat) {
+		if path := changedUnder(message, t.began, append([]string{own.temp, own.attempts}, own.names...)); path != "" && t.crowded() {
+			t.paths.shared = path
+		}
 	}
-	path := changedUnder(message, t.began, append([]string{own.temp, own.attempts}, own.names...))
-	if path != "" && t.crowded() {
-		t.paths.shared = path
+	switch {
+	case t.suspect || inUse(message) || lacksTurn(message, own.temp) || lostServer || othersServer || t.disturbed():
+		return forPort
+	case t.starved(message) != "":
+		return forMemory
+	case t.paths.shared != "":
+		return fmt.Sprintf(forPath, t.paths.shared)
 	}
-	return t.paths.shared != ""
+	return ""
+}
+
+// starved is the note for a failure from lack of memory, which others may have had; "" where a limit of its own may be why.
+func (t *turn) starved(message string) string {
+	if t.of == nil || t.limited {
+		return ""
+	}
+	return lacksMemory(message, t.kills)
 }

@@ -35,11 +35,51 @@ func TestFailuresSayInManyWaysThatAnotherHasADevice(t *testing.T) {
 		">   fcntl.flock(f, LOCK_NB)\nE   BlockingIOError: [Errno 11] Resource unavailable":        true,
 		"E   FileExistsError: [Errno 17] File exists: '/a'\nshared_memory.py:104: FileExistsError": true,
 		"E   filelock._error.Timeout: The file lock '/tmp/own/a.lock' could not be acquired.":      false,
+		`docker: Conflict. The container name "/db" is already in use by container "4f".`:          true,
 		">   s.recv(1)\nE   BlockingIOError: [Errno 11] Resource unavailable":                      false,
 		"    # device or resource busy\nE   assert 1 == 2":                                         false,
 	} {
 		if got := lacksTurn(message, "/tmp/own"); got != want {
 			t.Errorf("%s: %v", message, got)
+		}
+	}
+}
+
+func TestFailuresSayInManyWaysThatMemoryRanOut(t *testing.T) {
+	t.Parallel()
+	const now, before = 1 << 30, -1 // counts of kills
+	for _, c := range []struct {
+		message string
+		kills   int
+		want    string
+	}{
+		{"E   MemoryError", now, memoryNote},
+		{"E   numpy._core._exceptions._ArrayMemoryError: Unable to allocate 7.45 GiB for an array", now, memoryNote},
+		{"E   RuntimeError: DefaultCPUAllocator: can't allocate memory: you tried to allocate 8 bytes", now, memoryNote},
+		{"E   torch.OutOfMemoryError: CUDA out of memory. Tried to allocate 2.00 GiB", now, deviceMemoryNote},
+		{"E   cupy.cuda.memory.OutOfMemoryError: Out of memory allocating 8 bytes", now, deviceMemoryNote},
+		{"E   XlaRuntimeError: RESOURCE_EXHAUSTED: Out of memory while trying to allocate 8 bytes.", now, deviceMemoryNote},
+		{"E   XlaRuntimeError: FAILED_PRECONDITION: DNN library initialization failed.", now, deviceMemoryNote},
+		{"crashed while running a: SIGKILL (by itself, or for want of memory)", before, memoryNote},
+		{"E   RuntimeError: DataLoader worker (pid 7) is killed by signal: Killed.", before, memoryNote},
+		{"crashed while running a: SIGKILL (by itself, or for want of memory)", now, ""},
+		{"E   assert 1 == 2", before, ""},
+		{"E   Failed: DID NOT RAISE <class 'MemoryError'>", now, ""},
+		{"    # CUDA out of memory\nE   assert 1 == 2", now, ""},
+	} {
+		if got := lacksMemory(c.message, c.kills); got != c.want {
+			t.Errorf("%+v: %q", c, got)
+		}
+	}
+}
+
+// TestAServerThatOthersUseCountsOnceTheyTakeTurns: the program whose tests started it may have given way just then.
+func TestAServerThatOthersUseCountsOnceTheyTakeTurns(t *testing.T) {
+	t.Parallel()
+	for _, single := range []bool{false, true} {
+		one := turn{of: &Turns{}, crowd: &crowd{single: single}, servers: servers{shared: 6379}}
+		if got := one.blames("E   assert 1 == 2", &workDir{}); (got == forPort) != single {
+			t.Errorf("they take turns: %v; it blames %q", single, got)
 		}
 	}
 }

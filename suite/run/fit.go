@@ -7,6 +7,7 @@ import (
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/api"
+	"github.com/labmesh/labmesh/suite"
 	"github.com/labmesh/labmesh/where"
 )
 
@@ -20,6 +21,7 @@ type fit struct {
 	traits    []string // these, and its platform
 	why       string
 	cores     int
+	memory    suite.Memory
 	gpus      int
 	resources map[string]int
 	// gauged is how fast the machine was when it was measured; 0 when it was not.
@@ -45,6 +47,12 @@ func fitOf(full *api.Worker, task *labmesh.Spec) fit {
 	}
 	f := fit{ok: len(why) == 0, lent: lent, why: strings.Join(why, "; "), host: full.Hostname, cores: full.Full.CPU.Cores, gpus: full.Full.GPUCount(), resources: full.Resources, devices: devices(&full.Full)}
 	f.platform, f.traits = full.Full.Platform, append([]string{full.Full.Platform}, f.devices...)
+	f.memory.Host = full.Full.Memory.TotalGB
+	for _, d := range full.Full.Devices {
+		if d.Class != labmesh.ClassCPU && d.Answers() {
+			f.memory.Device = max(f.memory.Device, d.MemoryGB)
+		}
+	}
 	if c := full.Full.Calibration; c != nil {
 		f.gauged = c.Speed
 	}

@@ -12,7 +12,7 @@ type single map[labmesh.WorkerID]bool
 // add takes in that a chunk has given way on a worker of a fleet.
 func (s single) add(id labmesh.WorkerID, f *fleet) {
 	if !s[id] {
-		f.link.cfg.Note("labmesh: tests need the same port, device or file, so %s runs one at a time from now on", f.host(id))
+		f.link.cfg.Note("labmesh: tests need the same port, device, file or memory, so %s runs one at a time from now on", f.host(id))
 	}
 	s[id] = true
 	s.narrow(f.usable)

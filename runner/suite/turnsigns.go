@@ -1,0 +1,96 @@
+package suite
+
+import (
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/labmesh/labmesh/junit"
+)
+
+// How programs say that they lack what another may have.
+
+const (
+	reasonMax    = 200 // bytes of the reason of a skip that are looked into
+	portWordsMax = 80  // bytes after the word "port" that may say that it is taken
+)
+
+// portBusy is what follows the word "port" where a program has looked by itself whether one is free.
+var portBusy = regexp.MustCompile(`^(\S*\d\S* (on \S+ )?)?(is |was )?(already |still )?(in use|not free|busy|taken|occupied|allocated|bound)\b`)
+
+// inUse reports whether a program says that a port is taken. A pattern would take longer over its output than the test did.
+func inUse(text string) bool {
+	text = strings.ToLower(text)
+	if strings.Contains(text, "address already in use") || strings.Contains(text, "address in use") || strings.Contains(text, "eaddrinuse") {
+		return true
+	}
+	for before, rest, some := strings.Cut(text, "port "); some; before, rest, some = strings.Cut(rest, "port ") {
+		if strings.TrimRightFunc(before, unicode.IsLetter) == before && portBusy.MatchString(rest[:min(len(rest), portWordsMax)]) {
+			return true
+		}
+	}
+	return false
+}
+
+// serverGone is how a test fails whose server has ended.
+var serverGone = regexp.MustCompile(`Connection ?(refused|reset|RefusedError|ResetError)|RemoteDisconnected`)
+
+// held is how the reason of a skip says that another has a device or a lock.
+var held = regexp.MustCompile(`\b(is|are|device|resource|gpu|port) (busy|locked|held)\b|\bin use\b|already running|by another (process|instance)|not (acquire|get) .{0,20}lock`)
+
+// yields reports whether a test has skipped itself for what another program may have.
+func yields(reason string) bool {
+	reason, _, _ = strings.Cut(reason, "\n")
+	return inUse(reason) || held.MatchString(strings.ToLower(reason[:min(len(reason), reasonMax)]))
+}
+
+// taken is how a test fails that wants a device, a lock, a display or the like that another has.
+var taken = regexp.MustCompile(`(?i)device or resource busy|device\S* (is|are|is/are) busy|lock \S+ could not be acquired|could not exclusively lock|` +
+	`in use by container|user data directory is already in use|already active for display`)
+
+// lacksTurn reports whether a test has failed for such a thing, and not for one in the directory that it has to itself.
+func lacksTurn(message, own string) bool {
+	reason := junit.Reason(message)
+	from := func(place string) bool { return strings.Contains(message, place) }
+	return !strings.Contains(reason, own) && (taken.MatchString(reason) ||
+		strings.HasPrefix(reason, "BlockingIOError") && (from("flock(") || from("lockf(")) ||
+		strings.HasPrefix(reason, "FileExistsError") && from("shared_memory.py"))
+}
+
+var (
+	// noMemory is the reason of a test that got none.
+	noMemory = regexp.MustCompile(`(?i)^\S*MemoryError\b|out of memory|(cannot|can't) allocate memory|std::bad_alloc`)
+	ofDevice = regexp.MustCompile(`CUDA|HIP|MPS|GPU|RESOURCE_EXHAUSTED|^(cupy|torch)\.`)
+	// noDeviceMemory is what libraries print where a GPU has none. JAX and TensorFlow take most of it at their start, and the next cannot even begin.
+	noDeviceMemory = regexp.MustCompile(`CUDA_ERROR_OUT_OF_MEMORY|OOM when allocating|CU(BLAS|DNN)_STATUS_(ALLOC_FAILED|NOT_INITIALIZED)|DNN library initialization failed`)
+	// killed is how a test tells of a process that has got SIGKILL.
+	killed = regexp.MustCompile(`(?i)SIGKILL|killed|\s(-9|137)\b`)
+)
+
+// What a failure ends in that came from lack of memory. suite/lacks.go reads them.
+const (
+	memoryNote       = "\n--- this worker ran out of memory ---"
+	deviceMemoryNote = "\n--- the GPU of this worker ran out of memory ---"
+)
+
+// lacksMemory is the note for a failure, or "". Kills is what [oomKills] was when its program began.
+func lacksMemory(message string, kills int) string {
+	switch reason := junit.Reason(message); {
+	case noDeviceMemory.MatchString(message), noMemory.MatchString(reason) && ofDevice.MatchString(reason):
+		return deviceMemoryNote
+	case noMemory.MatchString(reason), oomKills() > kills && killed.MatchString(message):
+		return memoryNote
+	}
+	return ""
+}
+
+// oomKills is how many processes Linux has killed when memory ran out; 0 where that is not known.
+func oomKills() int {
+	text, _ := os.ReadFile("/proc/vmstat")
+	_, rest, _ := strings.Cut(string(text), "\noom_kill ")
+	count, _, _ := strings.Cut(rest, "\n")
+	n, _ := strconv.Atoi(count)
+	return n
+}
