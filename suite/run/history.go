@@ -26,17 +26,18 @@ const historyPatience = 5 * time.Second
 
 // recentTimes asks for the speed of each worker, in rows without a file, and for the usual time of each case. Of two that is the
 // shorter: a case that came first in an interpreter has paid for what others need too. Runs that passed count first, since one
-// that fails may end at once. A run that is 20 times off says nothing of its worker: the test has changed.
+// that fails may end at once. Where the two newest took longer, they count. A run that is 20 times off says nothing of its worker: the test has changed.
 const recentTimes = `WITH recent AS (
   SELECT file, name, coalesce(parameters, '') AS parameters, worker_id, seconds, verdict,
     rank() OVER (PARTITION BY hash(file, name, parameters) ORDER BY id DESC) AS n
   FROM test_results WHERE ` + timed + ` AND %s
   QUALIFY n <= %d),
-mid AS (SELECT file, name, parameters, coalesce(quantile_disc(seconds, 0.5) FILTER (verdict = 'passed'), quantile_disc(seconds, 0.5)) AS m
+mid AS (SELECT file, name, parameters, coalesce(quantile_disc(seconds, 0.5) FILTER (verdict = 'passed'), quantile_disc(seconds, 0.5)) AS m,
+    min(seconds) FILTER (n <= 2) AS lately
   FROM recent GROUP BY ALL)
 SELECT NULL AS file, worker_id AS name, '' AS parameters, sum(m) / sum(seconds) AS m
 FROM recent JOIN mid USING (file, name, parameters) WHERE seconds >= 0.005 AND seconds BETWEEN m / 20 AND m * 20 GROUP BY worker_id HAVING count(*) >= %d
-UNION ALL SELECT file, name, parameters, m FROM mid`
+UNION ALL SELECT file, name, parameters, greatest(m, lately) FROM mid`
 
 // lastTimes asks for the time of each case in its newest run.
 const lastTimes = `SELECT file, name, coalesce(parameters, ''), arg_max(seconds, id) FROM test_results WHERE ` + timed + ` AND %s GROUP BY ALL`
@@ -46,11 +47,13 @@ const timed = `verdict IN ('passed', 'failed', 'xfailed', 'xpassed') AND seconds
 
 // What the Go packages of a repository took before their first test, its Python files and classes to be set up, and the files of a
 // command in all, as chunks have told.
-// It is the lower quartile: the first run on a machine compiles everything, and says little of the next.
+// It is the lower quartile: the first run on a machine compiles everything, and says little of the next. The file of a command takes
+// as long as in its two newest runs at least.
 const (
 	packageStart = 1.0 // seconds, where nobody has
 	packageDays  = 30
-	started      = `SELECT s.key, quantile_disc(s.value::DOUBLE, 0.25) FROM distributed_tasks AS t, json_each(t.result, '$.starts') AS s
+	started      = `SELECT s.key, greatest(quantile_disc(s.value::DOUBLE, 0.25), list_min(arg_max(s.value::DOUBLE, t.end_time, 2) FILTER ((t.result->>'framework') = 'command')))
+FROM distributed_tasks AS t, json_each(t.result, '$.starts') AS s
 WHERE t.type = 'test' AND t.end_time > now()::TIMESTAMP - INTERVAL %d DAY AND t.result::VARCHAR LIKE '%%"starts":{%%'
   AND coalesce(t.labels->>'repository', '') = %s AND (t.result->>'framework') = %s GROUP BY ALL`
 )

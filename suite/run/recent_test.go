@@ -97,6 +97,25 @@ func TestRunsOfATestThatHasChangedSayNothingOfTheWorker(t *testing.T) {
 	}
 }
 
+func TestWhatTookLongerTwiceHasBecomeSlower(t *testing.T) {
+	t.Parallel()
+	for days, want := range map[int]float64{1: 1, 2: 9} {
+		runs := oldRuns(t, "main")
+		db := runs.cfg.Mesh.(oldMesh).db
+		must.Get(db.Exec("UPDATE test_results SET seconds = if(seconds <= ?, 9, 1)", days))(t)
+		if h := runs.askHistory()(oldCases()); h.seconds[estimate.Work{Group: "tests/it's.py", Name: "daily"}] != want {
+			t.Errorf("after %d runs: %+v", days, h)
+		}
+		for framework, want := range map[Framework]float64{Command: want, Go: 1} { // what Go takes longer is to compile
+			runs.cfg.Framework = framework
+			must.Get(db.Exec("UPDATE distributed_tasks SET result = json_object('framework', ?, 'starts', json_object('a', if(day <= ?, 9, 1)))", string(framework), days))(t)
+			if got := runs.readStarts(); got["a"] != want {
+				t.Errorf("%s after %d runs: %v", framework, days, got)
+			}
+		}
+	}
+}
+
 func TestAFailureBeforeTheRecentRunsIsFound(t *testing.T) {
 	t.Parallel()
 	for branch, want := range map[string]string{"main": "rare", "work": "daily", "another": "rare"} {
