@@ -144,19 +144,36 @@ func (s *seat) join() bool {
 }
 
 // alone reports whether the program may run with no other. It is asked until it may; meanwhile no others join.
-func (s *seat) alone() bool { return s.take(0, 0) && (s.held == nil || !s.others(seated)) }
+func (s *seat) alone() bool {
+	if has := s.take(0, 0); !has || s.held == nil {
+		return has
+	}
+	_, some := s.others(seated)
+	return !some
+}
 
 // awaited reports whether another program waits for the end of this one, to run alone.
 func (s *seat) awaited() bool { return s.number > 0 && s.taken(0, seated) }
 
 // shares reports whether another program beside this one has one of some uses. This one may have left its seat.
-func (s *seat) shares(uses ...use) bool { return s.number > 0 && len(uses) > 0 && s.others(uses...) }
+func (s *seat) shares(uses ...use) bool { _, some := s.common(uses...); return some }
 
-func (s *seat) others(uses ...use) bool {
+// common is one that it has.
+func (s *seat) common(uses ...use) (u use, some bool) {
+	if s.number == 0 || len(uses) == 0 {
+		return seated, false
+	}
+	return s.others(uses...)
+}
+
+func (s *seat) others(uses ...use) (u use, some bool) {
 	for n := 1; n <= seatsMax; n++ {
-		if (n != s.number || s.held == nil) && s.taken(n, seated) && slices.ContainsFunc(uses, func(u use) bool { return s.taken(n, u) }) {
-			return true
+		if n == s.number && s.held != nil || !s.taken(n, seated) {
+			continue
+		}
+		if at := slices.IndexFunc(uses, func(u use) bool { return s.taken(n, u) }); at >= 0 {
+			return uses[at], true
 		}
 	}
-	return false
+	return seated, false
 }

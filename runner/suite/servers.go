@@ -40,11 +40,11 @@ func (s *servers) watch(at *seat, now time.Time) {
 }
 
 func (s *servers) look(at *seat) {
-	if s.shared != 0 || !at.shares(s.reached...) {
+	if s.shared != 0 {
 		return
 	}
-	if i := slices.IndexFunc(s.reached, func(u use) bool { return at.shares(u) }); i >= 0 {
-		s.shared = s.reached[i].port()
+	if u, some := at.common(s.reached...); some {
+		s.shared = u.port()
 		s.ofTests = startedByTests(s.shared)
 	}
 }

@@ -66,6 +66,7 @@ const (
 	kindBinds       = "binds"       // a fixed port
 	kindReached     = "reached"     // it has connected to a port of this machine that it never had
 	kindWrites      = "writes"      // to a fixed path
+	kindReads       = "reads"       // a file there, or names it to a program
 	kindInUse       = "in use"      // a test has printed so, and the framework keeps that to itself
 	kindDone        = "done"
 	kindExiting     = "exiting" // its exit handlers begin
@@ -232,7 +233,9 @@ func (s *session) line(line []byte) {
 	case kindReached:
 		s.c.turn.reach(e.Port)
 	case kindWrites:
-		s.c.turn.paths.add(&s.c.turn.seat, e.Text)
+		s.c.turn.paths.writes(&s.c.turn.seat, e.Text)
+	case kindReads:
+		s.c.turn.paths.reads(read{e.ID, e.Text})
 	case kindInUse:
 		s.c.turn.said = true
 	case kindStopped:

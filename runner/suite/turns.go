@@ -277,10 +277,9 @@ func (c *chunk) clashes(v verdict) bool {
 func (t *turn) blames(message string, own *workDir) string {
 	lostServer := (t.common || t.single()) && serverGone.MatchString(message)
 	othersServer := t.servers.ofTests || t.servers.shared != 0 && t.single() // who started it may have given way just then
-	if !t.paths.contested(&t.seat) {
-		if path := changedUnder(message, t.began, append([]string{own.temp, own.attempts}, own.names...)); path != "" && t.crowded() {
-			t.paths.shared = path
-		}
+	path := cmp.Or(t.paths.contested(&t.seat, t.began), changedUnder(message, t.began, append([]string{own.temp, own.attempts}, own.names...)))
+	if path != "" && t.crowded() {
+		t.paths.shared = path
 	}
 	switch {
 	case t.suspect || inUse(message) || lacksTurn(message, own.temp) || lostServer || othersServer || t.disturbed():

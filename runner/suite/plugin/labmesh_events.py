@@ -25,7 +25,7 @@ ITEMS_MAX = 10  # in one event: events.go reads lines of 1 MiB, and a character 
 NAME_MAX = 2048  # bytes of a name, and of parameters, in the ledger
 PLACE = re.compile(r"^((?:\.\./)*)([^\s:/][^\s:]*\.py)(?=:\d+: )", re.MULTILINE)  # in a traceback of pytest
 TORN_DOWN = re.compile(r"\n(in teardown: (?:fixture |tearDown).{0,2000}\n)")  # suite/teardown.go goes by such a line
-OF_MACHINE = ("taken", "next port", "binds", "reached", "writes")  # kinds of event
+OF_MACHINE = ("taken", "next port", "binds", "reached", "reads", "writes")  # kinds of event
 SURROGATE = re.compile("[\ud800-\udfff]")
 
 # Tests may replace these in their modules, and this code runs while their fixtures are up.
