@@ -217,7 +217,7 @@ func (p *pyFile) sets(f *pyFunction) map[string]bool {
 		case word == "global":
 			for _, name := range strings.FieldsFunc(rest, isNoWord) {
 				if f.assigns(name) {
-					sets[name] = true
+					sets[name] = !f.restores(name)
 				}
 			}
 		case m != nil && (m[3][0] == '[' || m[3][0] == '.'):
@@ -265,7 +265,22 @@ func (f *pyFunction) assigns(name string) bool {
 	return slices.ContainsFunc(f.lines, func(line string) bool { return pyAssigns(line, name) })
 }
 
+// restores reports whether a function keeps the value of a variable by another name, and sets it from there in the end.
+func (f *pyFunction) restores(name string) bool {
+	for _, line := range slices.Backward(f.lines) {
+		if pyAssigns(line, name) {
+			kept, is := strings.CutPrefix(line, name+" = ")
+			return is && slices.Contains(f.lines, kept+" = "+name)
+		}
+	}
+	return false
+}
+
 func pyAssigns(line, name string) bool {
+	if rest, is := strings.CutPrefix(line, "class "); is {
+		class, _ := firstWord(rest)
+		return class == name
+	}
 	targets, _, is := strings.Cut(line, "=")
 	return is && strings.Contains(targets, name) && !strings.Contains(targets, "(") && slices.Contains(strings.Split(strings.Trim(strings.ReplaceAll(targets, " ", ""), "+"), ","), name)
 }
