@@ -93,7 +93,7 @@ func TestACaseRunsWhereItIsNotExpectedToFail(t *testing.T) {
 }
 
 // TestNamesThatDifferByASmallNumberAreTwoTests, unless their file draws numbers.
-func TestACaseThatRanOutOfMemoryGoesWhereThereIsMore(t *testing.T) {
+func TestACaseThatLacksMemoryGoesWhereThereIsMore(t *testing.T) {
 	t.Parallel()
 	const host, device = "boom\n--- this worker ran out of memory ---", "boom\n--- the GPU of this worker ran out of memory ---"
 	for _, c := range []struct {
@@ -107,6 +107,10 @@ func TestACaseThatRanOutOfMemoryGoesWhereThereIsMore(t *testing.T) {
 		{labmesh.TestFailed, host, suite.Memory{Host: 8.2, Device: 24}, false},
 		{labmesh.TestFailed, device, suite.Memory{Host: 4, Device: 24}, true},
 		{labmesh.TestFailed, device, suite.Memory{Host: 256}, false},
+		{labmesh.TestSkipped, "12 GB are required, and 7 available", suite.Memory{Host: 16}, true},
+		{labmesh.TestSkipped, "Insufficient cuda memory", suite.Memory{Host: 8, Device: 24}, true},
+		{labmesh.TestSkipped, "Insufficient cuda memory", suite.Memory{Host: 8, Device: 4}, false},
+		{labmesh.TestSkipped, "slow", suite.Memory{Host: 16}, false},
 		{labmesh.TestCrashed, "boom", suite.Memory{Host: 256, Device: 24}, false},
 	} {
 		q, small := suite.New(casesOf("a"), suite.Options{}), suite.Worker{ID: "w1", Slots: 1, Memory: suite.Memory{Host: 8, Device: 4}}
@@ -118,7 +122,8 @@ func TestACaseThatRanOutOfMemoryGoesWhereThereIsMore(t *testing.T) {
 		failed.Message = c.message
 		q.Recorded(first.ID, src, 0, []labmesh.TestCase{failed}, start)
 		q.Ended(first.ID, src, suite.End{Started: true, Cause: labmesh.CauseExit}, start)
-		if (q.Counts().Bad == 0) != c.moves || c.moves && hand(t, q, start).Worker != "w2" {
+		moved := slices.ContainsFunc(q.Next(start), func(o suite.Order) bool { return o.Start != nil && o.Start.Worker == "w2" })
+		if moved != c.moves || (q.Counts().Done() == 0) != c.moves {
 			t.Errorf("%+v: %+v", c, q.Counts())
 		}
 	}

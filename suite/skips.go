@@ -23,6 +23,9 @@ var word = regexp.MustCompile(`\w[\w+-]*`)
 // namesPython is a reason that may be about the version of the interpreter.
 var namesPython = regexp.MustCompile(`(?i)python|\bpy3|\b3\.\d`)
 
+// namesMemory is one that may be about how much of it there is.
+var namesMemory = regexp.MustCompile(`(?i)\b(memory|v?ram)\b|\d ?gi?b\b`)
+
 // skips gives cases that one worker did not run to others that may.
 type skips struct {
 	q    *Queue
@@ -205,7 +208,8 @@ func (s *skips) stands(failed, last Run) bool {
 		s.q.meet(failed.Worker).exceeds(&s.q.meet(last.Worker).machine, last.Message)
 }
 
-// exceeds reports whether a machine has what another lacks: a trait, or a module, program, plugin or newer Python that the reason of a skip names.
+// exceeds reports whether a machine has what another lacks: a trait, or what the reason of a skip names: a module, program, plugin,
+// newer Python or memory.
 func (m *machine) exceeds(other *machine, reason string) bool {
 	return beyond(m.traits, other.traits) || m.hasNamed(other, reason)
 }
@@ -213,6 +217,7 @@ func (m *machine) exceeds(other *machine, reason string) bool {
 // hasNamed is that without the traits.
 func (m *machine) hasNamed(other *machine, reason string) bool {
 	return other.python > 0 && m.python > other.python && namesPython.MatchString(reason) ||
+		(larger(m.memory.Host, other.memory.Host) || larger(m.memory.Device, other.memory.Device)) && namesMemory.MatchString(reason) ||
 		m.plugsMore(other) && noPlugin.MatchString(reason) ||
 		slices.ContainsFunc(word.FindAllString(strings.ToLower(reason), -1), func(name string) bool { return m.has[name] && !other.has[name] })
 }

@@ -63,6 +63,8 @@ func TestFailuresSayInManyWaysThatMemoryRanOut(t *testing.T) {
 		{"crashed while running a: SIGKILL (by itself, or for want of memory)", before, memoryNote},
 		{"E   RuntimeError: DataLoader worker (pid 7) is killed by signal: Killed.", before, memoryNote},
 		{"crashed while running a: SIGKILL (by itself, or for want of memory)", now, ""},
+		{"E   AssertionError: assert 'out of memory' in ''", now, ""},
+		{"java.lang.OutOfMemoryError: Java heap space", now, ""},
 		{"E   assert 1 == 2", before, ""},
 		{"E   Failed: DID NOT RAISE <class 'MemoryError'>", now, ""},
 		{"    # CUDA out of memory\nE   assert 1 == 2", now, ""},

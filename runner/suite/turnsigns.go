@@ -63,6 +63,8 @@ var (
 	// noMemory is the reason of a test that got none.
 	noMemory = regexp.MustCompile(`(?i)^\S*MemoryError\b|out of memory|(cannot|can't) allocate memory|std::bad_alloc`)
 	ofDevice = regexp.MustCompile(`CUDA|HIP|MPS|GPU|RESOURCE_EXHAUSTED|^(cupy|torch)\.`)
+	// notOfMachine is such a reason where a test compares the words, or a program has come to a bound of its own.
+	notOfMachine = regexp.MustCompile(`(?i)^assert|\bheap\b|\bexpected\b|\bwant\b`)
 	// noDeviceMemory is what libraries print where a GPU has none. JAX and TensorFlow take most of it at their start, and the next cannot even begin.
 	noDeviceMemory = regexp.MustCompile(`CUDA_ERROR_OUT_OF_MEMORY|OOM when allocating|CU(BLAS|DNN)_STATUS_(ALLOC_FAILED|NOT_INITIALIZED)|DNN library initialization failed`)
 	// killed is how a test tells of a process that has got SIGKILL.
@@ -77,10 +79,11 @@ const (
 
 // lacksMemory is the note for a failure, or "". Kills is what [oomKills] was when its program began.
 func lacksMemory(message string, kills int) string {
-	switch reason := junit.Reason(message); {
-	case noDeviceMemory.MatchString(message), noMemory.MatchString(reason) && ofDevice.MatchString(reason):
+	reason := junit.Reason(message)
+	switch said := noMemory.MatchString(reason) && !notOfMachine.MatchString(reason); {
+	case said && ofDevice.MatchString(reason), noDeviceMemory.MatchString(message):
 		return deviceMemoryNote
-	case noMemory.MatchString(reason), oomKills() > kills && killed.MatchString(message):
+	case said, oomKills() > kills && killed.MatchString(message):
 		return memoryNote
 	}
 	return ""
