@@ -29,7 +29,7 @@ OF_MACHINE = ("taken", "next port", "binds", "reached", "reads", "writes")  # ki
 SURROGATE = re.compile("[\ud800-\udfff]")
 
 # Tests may replace these in their modules, and this code runs while their fixtures are up.
-own = SimpleNamespace(open=os.open, write=os.write, pread=os.pread, fstat=os.fstat, getpid=os.getpid, flock=flock,
+own = SimpleNamespace(open=os.open, write=os.write, pread=os.pread, fstat=os.fstat, getpid=os.getpid, flock=flock, getcwd=os.getcwd, access=os.access,
                        dumps=json.JSONEncoder().encode, loads=json.JSONDecoder().decode, clock=time.perf_counter, sleep=time.sleep)
 first_pid = os.getpid()
 first_environment = dict(os.environ)

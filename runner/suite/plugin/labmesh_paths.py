@@ -3,7 +3,7 @@ import os
 import re
 import sys
 
-from labmesh_events import Events, here
+from labmesh_events import Events, here, own
 
 PATHS_MAX = 64  # that one interpreter writes, and that it reads; paths.go has it too
 PATH_AT = {"open": 0, "os.mkdir": 0, "os.remove": 0, "os.rmdir": 0, "shutil.rmtree": 0, "sqlite3.connect": 0, "os.rename": 1, "os.link": 1,
@@ -14,8 +14,6 @@ TEMPORARY = re.compile(r"(/tmp|/var/tmp|/dev/shm)/[^/]+")  # all below such an e
 HARMLESS = re.compile(r"^/(dev(?!/shm/.)|proc/|(var/)?tmp/?$)|/__pycache__|\.lock$|[0-9a-f]{12}")  # the last is a digest, or chance
 CODE = (".pyc", ".py", ".so")  # is read by the thousand
 INSTALLED = ("/usr/", "/etc/", "/sys/", "/lib", "/bin/", sys.prefix + "/", sys.base_prefix + "/")
-
-getcwd, access = os.getcwd, os.access  # tests may replace them
 
 
 class Paths:
@@ -40,12 +38,12 @@ class Paths:
         if not path.startswith("/"):
             if not path or path.startswith((":memory:", "file:")) or event.startswith("os.") and args[-1] != -1:  # the last is from a descriptor
                 return
-            path = getcwd() + "/" + path
+            path = own.getcwd() + "/" + path
         if event.startswith("tempfile."):
             self._drawn.update(filter(None, [self._fixed(path)]))
         elif event == "open" and not args[2] & CHANGES:
             self._reads(path)
-        elif not (event == "open" and args[2] & APPENDS or event == "os.mkdir" and access(path, 0)):
+        elif not (event == "open" and args[2] & APPENDS or event == "os.mkdir" and own.access(path, 0)):
             self._writes(self._fixed(path))
 
     def _fixed(self, path: str) -> str:

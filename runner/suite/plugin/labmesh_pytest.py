@@ -642,7 +642,6 @@ def main():
     if paths:
         plugin = Plugin(pytest, helpers, plan, events, watch, Chance(plan.get("hash_seed", "")), Claims)
         own, sys.argv[:] = sys.argv[:], as_typed(paths, given)
-        access = os.access  # tests may leave mocks behind
         plugins = [plugin, plugin.chance, hooks(pytest, plugin, needs, cover, machine), Listing(), Restarts(own, args)]
         try:
             code = int(pytest.main(args, plugins=plugins))
@@ -659,7 +658,7 @@ def main():
         plugin.end_unfinished()
         for nodeid in plugin.silent:
             events.write("end", id=plugin.ids.get(nodeid, nodeid), verdict="skipped", seconds=0, text="a plugin, or a conftest.py, had it not run")
-        if access(plan["coverage"], os.F_OK):
+        if helpers.own.access(plan["coverage"], os.F_OK):
             cover.free_of_place(plan["coverage"])
     events.write("done", code=code, text=failed_by, setups=watch.setups())
     leave(events, code, part)
