@@ -16,10 +16,10 @@ import (
 // hasPath keeps a directory until it is told by a file.
 const hasPath = `import os, shutil, sqlite3, time, unittest
 class T(unittest.TestCase):
-    def test_1(self): os.mkdir("FIXED"); sqlite3.connect("FIXED/db").close(); open("FIXED/f", "w").close()
+    def test_1(self): os.mkdir("FIXED"); sqlite3.connect("FIXED/db").close(); open("FIXED/w", "w").close(); open("FIXED/f", "w").close()
     def test_2(self):
         while not os.path.exists("SIGNS/seen"): time.sleep(0.01)
-        shutil.rmtree("FIXED")
+        shutil.rmtree("FIXED", ignore_errors=True)
 `
 
 const wantsPath = `import os, pathlib, shutil, sqlite3, subprocess, tempfile, time, unittest
@@ -57,16 +57,17 @@ func TestProgramsThatWriteToOnePathTakeTurns(t *testing.T) {
 		test      string
 		turns     bool
 	}{
-		"a file":             {suite.Pytest, quietly + "open('FIXED/g', 'w').close(); assert alone()", true},
-		"under unittest":     {suite.Unittest, quietly + "pathlib.Path('FIXED/g').write_text(''); assert alone()", true},
+		"a file":             {suite.Pytest, quietly + "open('FIXED/w', 'w').close(); assert alone()", true},
+		"under unittest":     {suite.Unittest, quietly + "pathlib.Path('FIXED/w').write_text(''); assert alone()", true},
 		"a database":         {suite.Pytest, quietly + "sqlite3.connect(pathlib.Path('FIXED/db')).close(); assert alone()", true},
-		"from there":         {suite.Pytest, quietly + "os.chdir('FIXED'); open('g', 'w').close(); assert alone()", true},
+		"from there":         {suite.Pytest, quietly + "os.chdir('FIXED'); open('w', 'w').close(); assert alone()", true},
+		"a tree":             {suite.Pytest, "was = alone(); shutil.rmtree('FIXED', ignore_errors=True); assert was", true},
 		"it names it":        {suite.Pytest, "subprocess.call(['sh', '-c', 'cat FIXED/f']); assert alone()", true},
 		"a directory":        {suite.Unittest, "os.mkdir('FIXED')", true},
 		"another program":    {suite.Pytest, "subprocess.run(['mkdir', 'FIXED'], check=True, env={'LC_ALL': 'C', 'PATH': os.environ['PATH']})", true},
 		"it reads":           {suite.Pytest, quietly + "assert alone() or open('FIXED/f').read()", true},
 		"it appends":         {suite.Pytest, "open('FIXED/f', 'a').close(); assert alone()", false},
-		"another path":       {suite.Pytest, "open('FIXED.2', 'w').close(); os.remove('FIXED.2'); assert alone()", false},
+		"another path":       {suite.Pytest, "open('FIXED/mine', 'w').close(); open('FIXED/mine').close(); assert alone()", false},
 		"it is there anyway": {suite.Pytest, quietly + "assert alone()", false},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -82,7 +83,7 @@ func TestProgramsThatWriteToOnePathTakeTurns(t *testing.T) {
 			until(t, func() bool { _, err := os.Stat(fill("FIXED/f")); return err == nil })
 			go func() { ended <- second.run(t, a) }()
 			said := func() bool {
-				return strings.Contains(a.Output.Excerpt(output.Stderr).Text, fill(`"FIXED" was written to`))
+				return strings.Contains(a.Output.Excerpt(output.Stderr).Text, " was written to")
 			}
 			until(t, func() bool { return len(ended) > 0 || said() })
 			must.Do(t, os.WriteFile(filepath.Join(signs, "seen"), nil, 0o600))
@@ -99,15 +100,18 @@ func TestOnlyInterpretersThatMayHaveCompanyAreAudited(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("there are no abstract sockets")
 	}
-	for _, exclusive := range []bool{false, true} {
+	for _, c := range []struct {
+		exclusive bool
+		try, want int
+	}{{false, 1, 1}, {true, 1, 0}, {false, 2, 0}} {
 		b, path := newBed(t), fixedPath(t)
 		a := b.attempt(t, map[string]string{"test_a.py": "import unittest\nclass T(unittest.TestCase):\n    def test_a(self): open('" + path + "', 'w').close()\n"},
-			suite.Config{Suite: rand.Text(), Framework: suite.Unittest, Cases: ids("test_a.py::T::test_a")})
-		a.Task.Spec.Requirements.Exclusive = exclusive
+			suite.Config{Suite: rand.Text(), Framework: suite.Unittest, Try: c.try, Cases: ids("test_a.py::T::test_a")})
+		a.Task.Spec.Requirements.Exclusive = c.exclusive
 		b.run(t, a)
 		events := string(must.Get(os.ReadFile(filepath.Join(a.Tmp(), "labmesh-suite", "events.0")))(t))
-		if want := map[bool]int{false: 1}[exclusive]; strings.Count(events, `"writes"`) != want || strings.Count(events, path) != want {
-			t.Errorf("exclusive: %v\n%s", exclusive, events)
+		if strings.Count(events, `"writes"`) != c.want || strings.Count(events, path) != c.want {
+			t.Errorf("%+v\n%s", c, events)
 		}
 	}
 }

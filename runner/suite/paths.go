@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// Tests that write to a fixed path, such as /tmp/test.db, have it to themselves at home.
+// Tests that write to a fixed path, such as /tmp/test.db, have it to themselves at home. Only the very same path counts, and only with
+// another program: a flaky test may keep a file of its own, and would pass if it ran again.
 
 const (
 	pathsMax = 64 // that one program writes, and that it reads, are followed
@@ -25,18 +26,16 @@ const (
 // paths are the fixed ones that a program has used.
 type paths struct {
 	written map[use]string
-	read    []read
+	read    []string
 	shared  string // the first to which another of its suite has written
 	waits   int
 	tidies  time.Time // until when it may go on after it has clashed
 }
 
-// read is a file that a program has read or has named to another, and the path that it counts as.
-type read struct{ file, path string }
-
-func (p *paths) reads(r read) {
-	if len(p.read) < pathsMax {
-		p.read = append(p.read, r)
+// reads takes in a file that the program has read, or has named to another.
+func (p *paths) reads(at *seat, path string) {
+	if len(p.read) < pathsMax && at.claim(reading(path)) {
+		p.read = append(p.read, path)
 	}
 }
 
@@ -68,17 +67,15 @@ func (p *paths) contested(at *seat, since time.Time) string {
 		return p.shared
 	}
 	var uses []use
-	for _, r := range p.read {
-		info, err := os.Stat(r.file)
-		if err == nil && !info.ModTime().Before(since) && p.written[writing(r.path)] == "" {
-			return r.path
+	read := map[use]string{}
+	for _, path := range p.read {
+		uses, read[writing(path)] = append(uses, writing(path)), path                // as a download that was not done
+		if info, err := os.Stat(path); err == nil && !info.ModTime().Before(since) { // by a program that tests have started, or by appending
+			uses, read[reading(path)] = append(uses, reading(path)), path
 		}
-		uses = append(uses, writing(r.path))
 	}
-	if u, some := at.common(uses...); some { // as a download that was not done
-		return p.read[slices.Index(uses, u)].path
-	}
-	return ""
+	u, _ := at.common(uses...)
+	return read[u]
 }
 
 var (
@@ -95,15 +92,19 @@ func changedUnder(message string, since time.Time, own []string) string {
 		if found == nil || slices.ContainsFunc(own, func(dir string) bool { return strings.HasPrefix(found[1], dir) }) {
 			continue
 		}
-		if pathTaken.MatchString(line) || pathGone.MatchString(line) && changed(found[1], since) {
+		if pathTaken.MatchString(line) || pathGone.MatchString(line) && removed(found[1], since) {
 			return found[1]
 		}
 	}
 	return ""
 }
 
-// changed reports whether a path may have been removed since a time, as far as the closest directory above it can tell.
-func changed(path string, since time.Time) bool {
+// removed reports whether a path may have gone since a time, as far as the closest directory above it can tell. One that is
+// there by now the test may have made, to pass the next time.
+func removed(path string, since time.Time) bool {
+	if _, err := os.Lstat(path); err == nil {
+		return false
+	}
 	for dir := filepath.Dir(path); ; dir = filepath.Dir(dir) {
 		if info, err := os.Stat(dir); err == nil || dir == filepath.Dir(dir) {
 			return err == nil && !info.ModTime().Before(since)

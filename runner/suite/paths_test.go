@@ -46,6 +46,7 @@ func TestAFailureNamesAPathThatHasChangedUnderIt(t *testing.T) {
 		"a_test.go:9: open DIR/old/a: no such file or directory":              "",
 		"a_test.go:9: open DIR/own/a: no such file or directory":              "",
 		"error: could not lock config file /home/ann/.gitconfig: File exists": "/home/ann/.gitconfig",
+		"a_test.go:9: stat DIR/old: no such file or directory":                "",
 		"assert 'DIR/a' == 'DIR/b'\nno such file":                             "",
 	} {
 		if got := changedUnder(strings.ReplaceAll(message, "DIR", dir), since, []string{dir + "/own"}); got != strings.ReplaceAll(want, "DIR", dir) {
@@ -54,25 +55,22 @@ func TestAFailureNamesAPathThatHasChangedUnderIt(t *testing.T) {
 	}
 }
 
-func TestAFileThatWasReadCountsWhereAnotherProgramHasChangedIt(t *testing.T) {
+func TestAFileThatHasChangedCountsWhereAnotherProgramReadsItToo(t *testing.T) {
 	t.Parallel()
-	file := filepath.Join(t.TempDir(), "a")
+	if runtime.GOOS != "linux" {
+		t.Skip("there are no abstract sockets")
+	}
+	file, id := filepath.Join(t.TempDir(), "a"), rand.Text()
 	must.Do(t, os.WriteFile(file, nil, 0o600))
 	before, after := time.Now().Add(-time.Minute), time.Now().Add(time.Minute)
-	for _, c := range []struct {
-		file    string
-		since   time.Time
-		written map[use]string
-		want    string
-	}{
-		{file, before, nil, "/p"},
-		{file, after, nil, ""},
-		{file + ".missing", before, nil, ""},
-		{file, before, map[use]string{writing("/p"): "/p"}, ""},
-	} {
-		p := paths{read: []read{{c.file, "/p"}}, written: c.written}
-		if got := p.contested(&seat{}, c.since); got != c.want {
-			t.Errorf("%+v: %q", c, got)
+	turns := make([]turn, 2)
+	for i, want := range []string{"", file} {
+		one := &turns[i]
+		one.seat.suite = id
+		one.seat.join()
+		defer one.seat.leave()
+		if one.paths.reads(&one.seat, file); one.paths.contested(&one.seat, before) != want || one.paths.contested(&one.seat, after) != "" {
+			t.Errorf("with %d others", i)
 		}
 	}
 }

@@ -211,7 +211,7 @@ func (c *pyChunk) writePlan(n int, p plan) (plan, error) {
 	p.Coverage, p.HashSeed = c.file(pyCoverOf+number), c.hashSeed()
 	p.Compiled, p.Released, p.Listed = c.file(compiledName), c.file(releasedName), c.file(listedName)
 	p.Repository, p.Temp = c.a.Task.Spec.Labels["repository"], c.a.TMPDIR()
-	p.Among = c.turn.seat.number > 0 && !c.a.Task.Spec.Requirements.Exclusive
+	p.Among = c.turn.seat.number > 0 && !c.a.Task.Spec.Requirements.Exclusive && c.conf.Try <= 1 // a retry uses the paths of the try before
 	if n > 0 {
 		p.Before = c.work.written
 	}

@@ -31,8 +31,9 @@ const seated use = 0 // of no port: the seat itself
 func binding(port int) use  { return use(port) }
 func reaching(port int) use { return use(-port) }
 
-// writing is above all ports.
+// Those of paths are beyond all ports.
 func writing(path string) use { return use(1<<30 | crc32.ChecksumIEEE([]byte(path))>>2) }
+func reading(path string) use { return -writing(path) }
 
 func (u use) port() int { return int(max(u, -u)) }
 

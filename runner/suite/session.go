@@ -235,7 +235,7 @@ func (s *session) line(line []byte) {
 	case kindWrites:
 		s.c.turn.paths.writes(&s.c.turn.seat, e.Text)
 	case kindReads:
-		s.c.turn.paths.reads(read{e.ID, e.Text})
+		s.c.turn.paths.reads(&s.c.turn.seat, e.Text)
 	case kindInUse:
 		s.c.turn.said = true
 	case kindStopped:

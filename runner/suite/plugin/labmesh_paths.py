@@ -5,13 +5,12 @@ import sys
 
 from labmesh_events import Events, here, own
 
-PATHS_MAX = 64  # that one interpreter writes, and that it reads; paths.go has it too
+PATHS_MAX = 32  # of each kind of use by one interpreter: files are not to leave trees without room
 PATH_AT = {"open": 0, "os.mkdir": 0, "os.remove": 0, "os.rmdir": 0, "shutil.rmtree": 0, "sqlite3.connect": 0, "os.rename": 1, "os.link": 1,
            "os.symlink": 1, "tempfile.mkstemp": 0, "tempfile.mkdtemp": 0, "subprocess.Popen": 1}  # among the arguments of each event
 CHANGES, APPENDS = os.O_WRONLY | os.O_RDWR, os.O_APPEND
 IN_ARGUMENT = re.compile(r"(?:^|[ ='\">])(/[^\s'\";]+)")
-TEMPORARY = re.compile(r"(/tmp|/var/tmp|/dev/shm)/[^/]+")  # all below such an entry counts as one
-HARMLESS = re.compile(r"^/(dev(?!/shm/.)|proc/|(var/)?tmp/?$)|/__pycache__|\.lock$|[0-9a-f]{12}")  # the last is a digest, or chance
+HARMLESS = re.compile(r"^/(dev(?!/shm/.)|proc/|(var/)?tmp$)|/__pycache__|\.lock$|[0-9a-f]{12}")  # the last is a digest, or chance
 CODE = (".pyc", ".py", ".so")  # is read by the thousand
 INSTALLED = ("/usr/", "/etc/", "/sys/", "/lib", "/bin/", sys.prefix + "/", sys.base_prefix + "/")
 
@@ -23,9 +22,8 @@ class Paths:
         places = (here, plan["temp"], os.path.dirname(plan["cache"]))
         self._mine = tuple(spelling + "/" for place in places for spelling in (place, os.path.realpath(place)))
         self._events = events
-        self._read: set[str] = set()
-        self._written: set[str] = set()
-        self._drawn: set[str] = set()
+        self._said: dict[str, set[str]] = {"read": set(), "file": set(), "tree": set()}
+        self._drawn: tuple[str, ...] = ()  # how the paths begin that tempfile has made
 
     def hear(self, event: str, args: tuple) -> None:
         given = args[PATH_AT[event]]
@@ -40,33 +38,22 @@ class Paths:
                 return
             path = own.getcwd() + "/" + path
         if event.startswith("tempfile."):
-            self._drawn.update(filter(None, [self._fixed(path)]))
+            self._drawn = (*self._drawn[-PATHS_MAX:], path)
         elif event == "open" and not args[2] & CHANGES:
             self._reads(path)
         elif not (event == "open" and args[2] & APPENDS or event == "os.mkdir" and own.access(path, 0)):
-            self._writes(self._fixed(path))
-
-    def _fixed(self, path: str) -> str:
-        """What others would call a path, or "" where they do no harm there."""
-        if (path + "/").startswith(self._mine):
-            return ""
-        top = TEMPORARY.match(path)
-        if top and not any(place.startswith(top[0] + "/") for place in self._mine):
-            path = top[0]
-        return "" if path in self._drawn or HARMLESS.search(path) else path
-
-    def _writes(self, fixed: str) -> None:
-        if fixed and fixed not in self._written and len(self._written) < PATHS_MAX:
-            self._written.add(fixed)
-            self._events.write("writes", text=fixed)
+            self._say("tree" if event == "shutil.rmtree" else "file", path)
 
     def _reads(self, path: str) -> None:
-        if path.endswith(CODE) or path.startswith(INSTALLED) or "site-packages/" in path or path in self._read or len(self._read) >= PATHS_MAX:
+        if not path.endswith(CODE) and not path.startswith(INSTALLED) and "site-packages/" not in path:
+            self._say("read", path)
+
+    def _say(self, use: str, path: str) -> None:
+        said, path = self._said[use], path.rstrip("/")
+        if path in said or len(said) >= PATHS_MAX or (path + "/").startswith(self._mine) or path.startswith(self._drawn) or HARMLESS.search(path):
             return
-        fixed = self._fixed(path)
-        if fixed:
-            self._read.add(path)
-            self._events.write("reads", text=fixed, id=path)
+        said.add(path)
+        self._events.write("reads" if use == "read" else "writes", text=path)
 
 
 def text_of(path: object) -> str:
