@@ -83,6 +83,7 @@ func TestProgramsThatNeedOnePortTakeTurns(t *testing.T) {
 	}{
 		"pytest":                        {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", bindsInPython + "        bind().close()\n", inPython + "passed\n"},
 		"another worker":                {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", bindsInPython + "        bind().close()\n", inPython + "passed\n"},
+		"another suite":                 {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", bindsInPython + "        bind().close()\n", inPython + "passed\n"},
 		"another worker, in Go":         {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + "if bind() == nil { log.Fatal() } }", inGo + "passed\n"},
 		"it looks first, and ends":      {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", bindsInPython + looks, inPython + "passed\n"},
 		"memory":                        {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", bindsInPython + "        if not socket.socket().connect_ex(('127.0.0.1', PORT)): raise MemoryError\n", inPython + "passed\n"},
@@ -115,6 +116,12 @@ func TestProgramsThatNeedOnePortTakeTurns(t *testing.T) {
 			}
 			holder := other.attempt(t, map[string]string{"holds": fill(holdsPort)}, suite.Config{Suite: c.conf.Suite, Framework: suite.Command, Command: ids("{file} {junit}"), Files: ids("holds")})
 			a := b.attempt(t, map[string]string{"go.mod": goTree["go.mod"], c.file: fill(c.text)}, c.conf)
+			if name == "another suite" {
+				c.conf.Suite = rand.Text()
+				a = b.attempt(t, map[string]string{c.file: fill(c.text)}, c.conf)
+				a.Task.Spec.Labels = map[string]string{"repository": "r"}
+				holder.Task.Spec.Labels = a.Task.Spec.Labels
+			}
 			held, ended := make(chan chunk), make(chan chunk)
 			go func() { held <- other.run(t, holder) }()
 			until(t, func() bool { _, err := os.Stat(filepath.Join(shared, "held")); return err == nil })

@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"os"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/labmesh/labmesh"
@@ -15,32 +13,16 @@ import (
 )
 
 const (
-	crowdsMost  = 64      // suites of which it is remembered that they take turns, while none of their programs runs
 	searchedMax = 1 << 20 // bytes at the end of a program's output in which a failure is looked into
 
 	nextPortWithin = 100 * time.Millisecond // an interpreter that looks for a free port tries the next
 )
 
-// Turns knows which test programs of each suite run on a worker, and asks for those of others on its machine. They run side by
-// side until one lacks what another may have, such as a port. Then they take turns, and that one runs again: at home it has the machine to itself.
-// The zero value is ready to use, by several goroutines too.
-type Turns struct {
-	mu     sync.Mutex
-	crowds map[string]*crowd // by suite
-}
-
-// crowd are the programs of a suite.
-type crowd struct {
-	running []*turn
-	single  bool          // one at a time
-	fewer   chan struct{} // closed when one has ended
-}
-
 // turn is one run of a test program. The zero value is that of a chunk of no suite.
 type turn struct {
 	of      *Turns
 	crowd   *crowd
-	company bool // another program of the suite ran meanwhile; under the lock of Turns
+	company bool // another program of the suite, or of its repository, ran meanwhile; under the lock of Turns
 	seat    seat
 	servers servers
 	paths   paths
@@ -61,31 +43,6 @@ type turn struct {
 	// For the worker's next life a file is made when it has company. It says after how many verdicts of the chunk it clashed.
 	mark   func(line []byte)
 	marked *int // what an earlier life wrote there
-}
-
-// enter counts t among the programs of a suite, or returns what to wait for before trying again.
-func (ts *Turns) enter(suite string, t *turn) (wait <-chan struct{}) {
-	ts.mu.Lock()
-	defer ts.mu.Unlock()
-	c := ts.crowds[suite]
-	if c == nil {
-		maps.DeleteFunc(ts.crowds, func(_ string, c *crowd) bool {
-			return len(c.running) == 0 && (!c.single || len(ts.crowds) > crowdsMost)
-		})
-		if ts.crowds == nil {
-			ts.crowds = map[string]*crowd{}
-		}
-		c = &crowd{fewer: make(chan struct{})}
-		ts.crowds[suite] = c
-	}
-	if c.single && len(c.running) > 0 {
-		return c.fewer
-	}
-	t.of, t.crowd, c.running = ts, c, append(c.running, t)
-	for _, one := range c.running {
-		one.met(len(c.running) > 1)
-	}
-	return nil
 }
 
 // met notes whether the program has company now.
@@ -182,7 +139,7 @@ func (c *chunk) await(ctx context.Context, name string, asked <-chan change) boo
 	for {
 		var wait <-chan struct{}
 		if c.turn.of == nil {
-			wait = c.m.Turns().enter(c.conf.Suite, c.turn)
+			wait = c.m.Turns().enter(c.conf.Suite, c.a.Task.Spec.Labels["repository"], c.turn, time.Now())
 		}
 		if wait == nil && c.turn.sit() {
 			c.turn.began, c.turn.kills = time.Now(), oomKills()
@@ -240,7 +197,7 @@ func (c *chunk) clash(why string) {
 	if c.turn.paths.shared != "" {
 		c.turn.paths.tidies = time.Now().Add(tidyWithin)
 	}
-	text := why + " while several programs of the suite ran on this machine: they take turns, and this one runs again"
+	text := why + " while several test programs ran on this machine: they take turns, and this one runs again"
 	c.a.Output.Write(output.Stderr, []byte("\n[labmesh: "+text+"]\n"))
 	c.warn(text)
 }

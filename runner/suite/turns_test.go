@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"runtime"
 	"testing"
+	"time"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/output"
@@ -93,8 +94,8 @@ func TestALostServerCountsOnceOthersTakeTurns(t *testing.T) {
 		var turns Turns
 		c := &chunk{a: worker.Attempt{Output: output.New(t.TempDir())}, turn: &turn{mark: func([]byte) {}}}
 		other := &turn{mark: func([]byte) {}}
-		turns.enter("s", c.turn)
-		if turns.enter("s", other); single {
+		turns.enter("s", "", c.turn, time.Now())
+		if turns.enter("s", "", other, time.Now()); single {
 			other.crowded()
 		}
 		if got := c.clashes(verdict{verdict: labmesh.TestFailed, message: "ConnectionRefusedError"}); got != single {
