@@ -46,7 +46,7 @@ func (ts *Turns) enter(suite, repository string, t *turn, now time.Time) (wait <
 		c = &crowd{fewer: make(chan struct{}), repository: repository}
 		ts.crowds[suite] = c
 	}
-	if c.single && (len(c.running) > 0 || c.yields(ts.kin(c), now)) {
+	if c.single && (len(c.running) > 0 || c.defers(ts.kin(c), now)) {
 		return c.fewer
 	}
 	t.of, t.crowd, c.running, c.asked = ts, c, append(c.running, t), time.Time{}
@@ -68,8 +68,8 @@ func (ts *Turns) kin(c *crowd) (kin []*crowd) {
 	return kin
 }
 
-// yields reports whether its next program is to wait for its kin: one of theirs runs, or has waited longer.
-func (c *crowd) yields(kin []*crowd, now time.Time) bool {
+// defers reports whether its next program is to wait for its kin: one of theirs runs, or has waited longer.
+func (c *crowd) defers(kin []*crowd, now time.Time) bool {
 	if now.Sub(c.asked) > kinAsksIn {
 		c.waits = now
 	}

@@ -17,7 +17,7 @@
 // takes up an attempt again reads the files from their beginning, comes to where
 // it was, and records the same cases in the same order.
 //
-// # Ports
+// # What a machine has once
 //
-// Programs of one suite that need the same port take turns: see [Turns].
+// Programs of one suite that need the same port, path or memory take turns: see [Turns].
 package suite

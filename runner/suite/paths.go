@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -15,9 +16,11 @@ import (
 const (
 	pathsMax = 64 // that one program writes, and that it reads, are followed
 
-	// A failure waits wordWithin for word that another program has just written there. So do wordWaits of them.
+	// A failure waits wordWithin for word that another program has just written there. After wordWaits of them the suite has failed
+	// anyway, and thousands may follow: only one in lookEvery is looked into.
 	wordWithin = 50 * time.Millisecond
 	wordWaits  = 10
+	lookEvery  = time.Second
 
 	// tidyWithin is how long a program that is to run again may take to end by itself. Killed, it would leave its files in its own way.
 	tidyWithin = 30 * time.Second
@@ -29,6 +32,7 @@ type paths struct {
 	read    []string
 	shared  string // the first to which another of its suite has written
 	waits   int
+	looked  time.Time
 	tidies  time.Time // until when it may go on after it has clashed
 }
 
@@ -59,28 +63,27 @@ func (p *paths) hear(at *seat, within time.Duration) {
 
 // contested is one that another program may have changed since a time, to the harm of a test that has failed; "" where there is none.
 func (p *paths) contested(at *seat, since time.Time) string {
-	within := time.Millisecond
-	if p.waits++; p.waits <= wordWaits {
-		within = wordWithin
-	}
-	if p.hear(at, within); p.shared != "" {
+	if p.waits++; p.waits > wordWaits && time.Since(p.looked) < lookEvery {
 		return p.shared
 	}
-	var uses []use
-	read := map[use]string{}
+	p.looked = time.Now()
+	if p.hear(at, wordWithin); p.shared != "" {
+		return p.shared
+	}
+	read := map[use]string{} // by what another would have done there
 	for _, path := range p.read {
-		uses, read[writing(path)] = append(uses, writing(path)), path                // as a download that was not done
+		read[writing(path)] = path
 		if info, err := os.Stat(path); err == nil && !info.ModTime().Before(since) { // by a program that tests have started, or by appending
-			uses, read[reading(path)] = append(uses, reading(path)), path
+			read[reading(path)] = path
 		}
 	}
-	u, _ := at.common(uses...)
+	u, _ := at.common(slices.Sorted(maps.Keys(read))...)
 	return read[u]
 }
 
 var (
 	absolutePath = regexp.MustCompile(`(?:^|[ '"‘])(/[^\s'"’:/]+/[^\s'"’:]+)`)
-	pathTaken    = regexp.MustCompile(`(?i)file exists|not empty|EEXIST`)
+	pathTaken    = regexp.MustCompile(`(?i)file exists|directory not empty|EEXIST`)
 	pathGone     = regexp.MustCompile(`(?i)no such file|ENOENT`)
 )
 

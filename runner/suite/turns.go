@@ -207,7 +207,7 @@ func (c *chunk) clashed() bool {
 	return c.turn.clashed || c.turn.marked != nil && c.verdicts() >= *c.turn.marked
 }
 
-// clashes reports whether a verdict does not count, since it may be for a port that another program of the suite had. A server that
+// clashes reports whether a verdict does not count, since it may be for what another program had. A server that
 // could not start may have said so long before: tests talk to that of the other program until it ends.
 func (c *chunk) clashes(v verdict) bool {
 	t := c.turn

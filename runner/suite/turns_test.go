@@ -115,13 +115,26 @@ func TestOneWhoIsToRunAloneWaitsForOthersAndKeepsThemOut(t *testing.T) {
 	if !first.join() || first.shares(seated) || first.awaited() || single.alone() || !first.awaited() || late.join() || late.alone() || !stranger.join() {
 		t.Fatal("beside the first")
 	}
-	if first.leave(); !single.alone() || late.alone() {
+	if first.leave(); !soon(single.alone) || late.alone() {
 		t.Fatal("after the first")
 	}
-	if single.leave(); !late.alone() {
+	if single.leave(); !soon(late.alone) {
 		t.Fatal("after the second")
 	}
 	late.leave()
+}
+
+// soon asks as a program does: a child that another test has just forked holds a socket that was closed.
+func soon(holds func() bool) bool {
+	tick := time.NewTicker(seatsAskedIn)
+	defer tick.Stop()
+	for range 200 {
+		if holds() {
+			return true
+		}
+		<-tick.C
+	}
+	return false
 }
 
 // BenchmarkLookAtSeats is what a program pays to learn that nobody else has one of its ports.

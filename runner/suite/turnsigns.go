@@ -3,6 +3,7 @@ package suite
 import (
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -67,9 +68,12 @@ var (
 	notOfMachine = regexp.MustCompile(`(?i)^assert|\bheap\b|\bexpected\b|\bwant\b`)
 	// noDeviceMemory is what libraries print where a GPU has none. JAX and TensorFlow take most of it at their start, and the next cannot even begin.
 	noDeviceMemory = regexp.MustCompile(`CUDA_ERROR_OUT_OF_MEMORY|OOM when allocating|CU(BLAS|DNN)_STATUS_(ALLOC_FAILED|NOT_INITIALIZED)|DNN library initialization failed`)
-	// killed is how a test tells of a process that has got SIGKILL.
-	killed = regexp.MustCompile(`(?i)SIGKILL|killed|\s(-9|137)\b`)
 )
+
+// killed reports whether a test seems to tell of a process that has got SIGKILL.
+func killed(message string) bool {
+	return slices.ContainsFunc([]string{"SIGKILL", "killed", "Killed", " -9", " 137"}, func(word string) bool { return strings.Contains(message, word) })
+}
 
 // What a failure ends in that came from lack of memory. suite/lacks.go reads them.
 const (
@@ -83,7 +87,7 @@ func lacksMemory(message string, kills int) string {
 	switch said := noMemory.MatchString(reason) && !notOfMachine.MatchString(reason); {
 	case said && ofDevice.MatchString(reason), noDeviceMemory.MatchString(message):
 		return deviceMemoryNote
-	case said, oomKills() > kills && killed.MatchString(message):
+	case said, killed(message) && oomKills() > kills:
 		return memoryNote
 	}
 	return ""

@@ -10,7 +10,7 @@ PATH_AT = {"open": 0, "os.mkdir": 0, "os.remove": 0, "os.rmdir": 0, "shutil.rmtr
            "os.symlink": 1, "tempfile.mkstemp": 0, "tempfile.mkdtemp": 0, "subprocess.Popen": 1}  # among the arguments of each event
 CHANGES, APPENDS = os.O_WRONLY | os.O_RDWR, os.O_APPEND
 IN_ARGUMENT = re.compile(r"(?:^|[ ='\">])(/[^\s'\";]+)")
-HARMLESS = re.compile(r"^/(dev(?!/shm/.)|proc/|(var/)?tmp$)|/__pycache__|\.lock$|[0-9a-f]{12}")  # the last is a digest, or chance
+HARMLESS = re.compile(r"^/(dev/(?!shm/)|proc/|(var/)?tmp$)|/__pycache__|\.lock$|[0-9a-f]{12}")  # the last is a digest, or chance
 CODE = (".pyc", ".py", ".so")  # is read by the thousand
 INSTALLED = ("/usr/", "/etc/", "/sys/", "/lib", "/bin/", sys.prefix + "/", sys.base_prefix + "/")
 
