@@ -63,6 +63,7 @@ func TestProgramsThatWriteToOnePathTakeTurns(t *testing.T) {
 		"from there":         {suite.Pytest, quietly + "os.chdir('FIXED'); open('w', 'w').close(); assert alone()", true},
 		"a tree":             {suite.Pytest, "was = alone(); shutil.rmtree('FIXED', ignore_errors=True); assert was", true},
 		"it names it":        {suite.Pytest, "subprocess.call(['sh', '-c', 'cat FIXED/f']); assert alone()", true},
+		"to a shell":         {suite.Pytest, "os.system('cat FIXED/f'); assert alone()", true},
 		"a directory":        {suite.Unittest, "os.mkdir('FIXED')", true},
 		"another program":    {suite.Pytest, "subprocess.run(['mkdir', 'FIXED'], check=True, env={'LC_ALL': 'C', 'PATH': os.environ['PATH']})", true},
 		"it reads":           {suite.Pytest, quietly + "assert alone() or open('FIXED/f').read()", true},
@@ -105,7 +106,7 @@ func TestOnlyInterpretersThatMayHaveCompanyAreAudited(t *testing.T) {
 		try, want int
 	}{{false, 1, 1}, {true, 1, 0}, {false, 2, 0}} {
 		b, path := newBed(t), fixedPath(t)
-		a := b.attempt(t, map[string]string{"test_a.py": "import unittest\nclass T(unittest.TestCase):\n    def test_a(self): open('" + path + "', 'w').close()\n"},
+		a := b.attempt(t, map[string]string{"test_a.py": "import unittest\nclass T(unittest.TestCase):\n    def test_a(self): open('/dev/null', 'w').close(); open('" + path + "', 'w').close()\n"},
 			suite.Config{Suite: rand.Text(), Framework: suite.Unittest, Try: c.try, Cases: ids("test_a.py::T::test_a")})
 		a.Task.Spec.Requirements.Exclusive = c.exclusive
 		b.run(t, a)
@@ -113,5 +114,20 @@ func TestOnlyInterpretersThatMayHaveCompanyAreAudited(t *testing.T) {
 		if strings.Count(events, `"writes"`) != c.want || strings.Count(events, path) != c.want {
 			t.Errorf("%+v\n%s", c, events)
 		}
+	}
+}
+
+// TestADeviceIsAFixedPath: two interpreters may open one serial port, and read one another's answers.
+func TestADeviceIsAFixedPath(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS != "linux" {
+		t.Skip("there are no abstract sockets")
+	}
+	b := newBed(t)
+	a := b.attempt(t, map[string]string{"test_a.py": "import os, unittest\nclass T(unittest.TestCase):\n    def test_a(self): os.open('/dev/ttyNONE0', os.O_RDWR)\n"},
+		suite.Config{Suite: rand.Text(), Framework: suite.Unittest, Cases: ids("test_a.py::T::test_a")})
+	b.run(t, a)
+	if events := must.Get(os.ReadFile(filepath.Join(a.Tmp(), "labmesh-suite", "events.0")))(t); !strings.Contains(string(events), `"/dev/ttyNONE0", "e": "writes"`) {
+		t.Errorf("%s", events)
 	}
 }

@@ -37,6 +37,7 @@ func TestFailuresSayInManyWaysThatAnotherHasADevice(t *testing.T) {
 		"E   FileExistsError: [Errno 17] File exists: '/a'\nshared_memory.py:104: FileExistsError": true,
 		"E   filelock._error.Timeout: The file lock '/tmp/own/a.lock' could not be acquired.":      false,
 		`docker: Conflict. The container name "/db" is already in use by container "4f".`:          true,
+		"E   BlockingIOError: [Errno 11] Unable to open file (unable to lock file)":                true,
 		">   s.recv(1)\nE   BlockingIOError: [Errno 11] Resource unavailable":                      false,
 		"    # device or resource busy\nE   assert 1 == 2":                                         false,
 	} {

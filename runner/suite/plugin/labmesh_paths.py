@@ -7,10 +7,11 @@ from labmesh_events import Events, here, own
 
 PATHS_MAX = 32  # of each kind of use by one interpreter: files are not to leave trees without room
 PATH_AT = {"open": 0, "os.mkdir": 0, "os.remove": 0, "os.rmdir": 0, "shutil.rmtree": 0, "sqlite3.connect": 0, "os.rename": 1, "os.link": 1,
-           "os.symlink": 1, "tempfile.mkstemp": 0, "tempfile.mkdtemp": 0, "subprocess.Popen": 1}  # among the arguments of each event
+           "os.symlink": 1, "tempfile.mkstemp": 0, "tempfile.mkdtemp": 0, "subprocess.Popen": 1, "os.system": 0}  # among the arguments of each event
 CHANGES, APPENDS = os.O_WRONLY | os.O_RDWR, os.O_APPEND
 IN_ARGUMENT = re.compile(r"(?:^|[ ='\">])(/[^\s'\";]+)")
-HARMLESS = re.compile(r"^/(dev/(?!shm/)|proc/|(var/)?tmp$)|/__pycache__|\.lock$|[0-9a-f]{12}")  # the last is a digest, or chance
+HARMLESS = re.compile(r"^/dev/(null|zero|full|u?random|tty$|ptmx|pts/|std|fd/|shm$)|^/proc/|^(/var)?/tmp$|"
+                      r"/__pycache__|\.lock$|[0-9a-f]{12}")  # the last is a digest, or chance
 CODE = (".pyc", ".py", ".so")  # is read by the thousand
 INSTALLED = ("/usr/", "/etc/", "/sys/", "/lib", "/bin/", sys.prefix + "/", sys.base_prefix + "/")
 
@@ -27,8 +28,8 @@ class Paths:
 
     def hear(self, event: str, args: tuple) -> None:
         given = args[PATH_AT[event]]
-        if event == "subprocess.Popen":
-            for argument in given if type(given) is list else ():
+        if event in ("subprocess.Popen", "os.system"):
+            for argument in given if type(given) is list else [given]:
                 for path in IN_ARGUMENT.findall(text_of(argument)[:4096]):
                     self._reads(path)
             return
@@ -58,6 +59,8 @@ class Paths:
 
 def text_of(path: object) -> str:
     """No code of the tests is called for it."""
+    if type(path) is bytes:
+        return path.decode(errors="replace")
     return str(path) if type(path) is str or type(path).__module__.startswith("pathlib") else ""
 
 
