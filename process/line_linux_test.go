@@ -103,6 +103,13 @@ func TestTheFirstInLineStartsWhenAProgramEnds(t *testing.T) {
 	missing := q.command("missing")
 	missing.Path = filepath.Join(q.dir, "missing")
 	first, b, c, d := q.line("missing", missing), q.line("b", q.command("b")), q.line("c", q.command("c")), q.line("d", q.command("d"))
+	last := q.line("last", q.command("last"))
+	if last.Withdraw(); q.turn() != "-last" { // so the keeper has heard of all before it
+		t.Fatal("the last was not withdrawn")
+	}
+	if _, err := last.Run(t.Context()); !errors.Is(err, process.ErrWithdrawn) {
+		t.Errorf("the last: %v", err)
+	}
 	if got := q.began(); !slices.Equal(got, []string{"a"}) {
 		t.Errorf("begun before a ended: %v", got)
 	}
@@ -140,7 +147,7 @@ func TestTheFirstInLineStartsWhenAProgramEnds(t *testing.T) {
 	if exit, err := b.Run(t.Context()); err != nil || exit.Code != 3 {
 		t.Errorf("b: %+v, %v", exit, err)
 	}
-	if got := q.began(); !slices.Equal(got, []string{"a", "b", "e"}) {
+	if got := slices.Sorted(slices.Values(q.began())); !slices.Equal(got, []string{"a", "b", "e"}) { // b and e run side by side
 		t.Errorf("begun: %v", got)
 	}
 }
