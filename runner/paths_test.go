@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 	"testing"
@@ -22,7 +23,7 @@ class T(unittest.TestCase):
         shutil.rmtree("FIXED", ignore_errors=True)
 `
 
-const wantsPath = `import os, pathlib, shutil, sqlite3, subprocess, tempfile, time, unittest
+const wantsPath = `import os, pathlib, shutil, sqlite3, subprocess, time, unittest
 def alone(): return not os.path.exists("FIXED/f")
 class T(unittest.TestCase):
     @classmethod
@@ -95,39 +96,38 @@ func TestProgramsThatWriteToOnePathTakeTurns(t *testing.T) {
 	}
 }
 
-// TestOnlyInterpretersThatMayHaveCompanyAreAudited: the hook makes id and copy.deepcopy slower.
-func TestOnlyInterpretersThatMayHaveCompanyAreAudited(t *testing.T) {
+// writesAround writes to a fixed path and a serial port, and to what does no harm.
+const writesAround = `import contextlib, os, tempfile, unittest
+class T(unittest.TestCase):
+    def test_a(self):
+        for path in "/dev/null", "mine", "FIXED": open(path, "w").close()
+        with tempfile.TemporaryDirectory(dir="/tmp") as drawn: open(drawn + "/a", "w").close()
+        with contextlib.suppress(OSError): os.open("/dev/ttyNONE0", os.O_RDWR)
+`
+
+// TestOnlyInterpretersThatMayHaveCompanySayWhereTheyWrite: the hook makes id and copy.deepcopy slower.
+func TestOnlyInterpretersThatMayHaveCompanySayWhereTheyWrite(t *testing.T) {
 	t.Parallel()
 	if runtime.GOOS != "linux" {
 		t.Skip("there are no abstract sockets")
 	}
+	writes := regexp.MustCompile(`"([^"]*)", "e": "writes"`)
 	for _, c := range []struct {
 		exclusive bool
-		try, want int
-	}{{false, 1, 1}, {true, 1, 0}, {false, 2, 0}} {
-		b, path := newBed(t), fixedPath(t)
-		a := b.attempt(t, map[string]string{"test_a.py": "import unittest\nclass T(unittest.TestCase):\n    def test_a(self): open('/dev/null', 'w').close(); open('" + path + "', 'w').close()\n"},
+		try       int
+		want      string
+	}{{false, 1, "FIXED /dev/ttyNONE0 "}, {true, 1, ""}, {false, 2, ""}} {
+		b, fill := newBed(t), strings.NewReplacer("FIXED", fixedPath(t)).Replace
+		a := b.attempt(t, map[string]string{"test_a.py": fill(writesAround)},
 			suite.Config{Suite: rand.Text(), Framework: suite.Unittest, Try: c.try, Cases: ids("test_a.py::T::test_a")})
 		a.Task.Spec.Requirements.Exclusive = c.exclusive
-		b.run(t, a)
-		events := string(must.Get(os.ReadFile(filepath.Join(a.Tmp(), "labmesh-suite", "events.0")))(t))
-		if strings.Count(events, `"writes"`) != c.want || strings.Count(events, path) != c.want {
-			t.Errorf("%+v\n%s", c, events)
+		ran, got := b.run(t, a), ""
+		events := must.Get(os.ReadFile(filepath.Join(a.Tmp(), "labmesh-suite", "events.0")))(t)
+		for _, found := range writes.FindAllSubmatch(events, -1) {
+			got += string(found[1]) + " "
 		}
-	}
-}
-
-// TestADeviceIsAFixedPath: two interpreters may open one serial port, and read one another's answers.
-func TestADeviceIsAFixedPath(t *testing.T) {
-	t.Parallel()
-	if runtime.GOOS != "linux" {
-		t.Skip("there are no abstract sockets")
-	}
-	b := newBed(t)
-	a := b.attempt(t, map[string]string{"test_a.py": "import os, unittest\nclass T(unittest.TestCase):\n    def test_a(self): os.open('/dev/ttyNONE0', os.O_RDWR)\n"},
-		suite.Config{Suite: rand.Text(), Framework: suite.Unittest, Cases: ids("test_a.py::T::test_a")})
-	b.run(t, a)
-	if events := must.Get(os.ReadFile(filepath.Join(a.Tmp(), "labmesh-suite", "events.0")))(t); !strings.Contains(string(events), `"/dev/ttyNONE0", "e": "writes"`) {
-		t.Errorf("%s", events)
+		if !ran.outcome.OK || got != fill(c.want) {
+			t.Errorf("%+v: %s%q", c, ran.verdicts(), got)
+		}
 	}
 }

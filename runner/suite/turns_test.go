@@ -38,6 +38,9 @@ func TestFailuresSayInManyWaysThatAnotherHasADevice(t *testing.T) {
 		"E   filelock._error.Timeout: The file lock '/tmp/own/a.lock' could not be acquired.":      false,
 		`docker: Conflict. The container name "/db" is already in use by container "4f".`:          true,
 		"E   BlockingIOError: [Errno 11] Unable to open file (unable to lock file)":                true,
+		`E   duckdb.IOException: IO Error: Could not set lock on file "/data/a.db"`:                true,
+		"E   SessionNotCreatedException: user data directory is already in use":                    true,
+		"E   RuntimeError: Server is already active for display 99":                                true,
 		">   s.recv(1)\nE   BlockingIOError: [Errno 11] Resource unavailable":                      false,
 		"    # device or resource busy\nE   assert 1 == 2":                                         false,
 	} {
