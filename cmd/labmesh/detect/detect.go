@@ -2,7 +2,6 @@ package detect
 
 import (
 	"bytes"
-	"io"
 	"io/fs"
 	"iter"
 	"os"
@@ -271,17 +270,4 @@ func detectPython(t target) suiterun.Framework {
 		return suiterun.Unittest
 	}
 	return gathers(t.abs)
-}
-
-func head(path string) []byte {
-	if !isFile(path) { // to open a named pipe waits for a writer
-		return nil
-	}
-	f, err := os.Open(path)
-	if err != nil {
-		return nil
-	}
-	defer f.Close()                                         // it is only read
-	text, _ := io.ReadAll(io.LimitReader(f, testHeadBytes)) // what could be read is looked at
-	return text
 }

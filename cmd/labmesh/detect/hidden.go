@@ -3,7 +3,6 @@ package detect
 import (
 	"bytes"
 	"regexp"
-	"slices"
 )
 
 // A source may ask whether any part of a path is hidden: by the dot after a slash, or for each part, in the same line or the one before.
@@ -16,19 +15,15 @@ var (
 
 // skipsHidden reports whether a source may take all files for hidden ones where a directory above the project is hidden.
 func skipsHidden(text []byte) bool {
-	if !hasDot(text) {
+	if !hasSign(text, dotSigns...) {
 		return false
 	}
 	var before []byte
 	for line := range bytes.Lines(text) {
-		if hasDot(line) && (dotInPath.Match(line) || dotInPart.Match(line) && (eachPart.Match(line) || eachPart.Match(before))) && !bytes.Contains(line, []byte("relative_to(")) {
+		if hasSign(line, dotSigns...) && (dotInPath.Match(line) || dotInPart.Match(line) && (eachPart.Match(line) || eachPart.Match(before))) && !bytes.Contains(line, []byte("relative_to(")) {
 			return true
 		}
 		before = line
 	}
 	return false
-}
-
-func hasDot(text []byte) bool {
-	return slices.ContainsFunc(dotSigns, func(sign string) bool { return bytes.Contains(text, []byte(sign)) })
 }

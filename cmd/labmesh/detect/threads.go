@@ -1,17 +1,13 @@
 package detect
 
 import (
-	"bytes"
 	"path/filepath"
 	"slices"
 )
 
 // asksForThreads reports whether a test file of a target asks threadpoolctl how many threads libraries have: its tests expect as many as at home.
 func asksForThreads(t target) bool {
-	asks := func(file string) bool {
-		text := head(file)
-		return bytes.Contains(text, []byte("threadpool_info")) || bytes.Contains(text, []byte("ThreadpoolController"))
-	}
+	asks := func(file string) bool { return hasSign(head(file), "threadpool_info", "ThreadpoolController") }
 	if !t.dir {
 		return asks(t.abs)
 	}

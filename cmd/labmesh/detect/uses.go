@@ -69,7 +69,7 @@ func (p *Suite) Uses() Uses {
 			if r.test(file, text); surelyOfTests.MatchString(file) {
 				loose.fileNames(file, text)
 			}
-			if path.Ext(file) == ".py" && slices.ContainsFunc(listSigns, func(sign string) bool { return bytes.Contains(text, []byte(sign)) }) {
+			if path.Ext(file) == ".py" && hasSign(text, listSigns...) {
 				r.Lists = append(r.Lists, file)
 			}
 		case p.Framework == suiterun.Go || path.Ext(file) == ".py" && isFile(filepath.Join(p.Root, path.Dir(file), "__init__.py")):
@@ -187,7 +187,7 @@ func (r *reader) source(file string, text []byte, underTest bool) {
 			r.seen["$"+name], r.Variables = true, append(r.Variables, Use{name, file})
 		}
 	}
-	if bytes.Contains(text, []byte("load_dotenv(")) || bytes.Contains(text, []byte("godotenv.Load(")) {
+	if hasSign(text, "load_dotenv(", "godotenv.Load(") {
 		r.look(file, ".env")
 	}
 	for line := range linesWith(text, "//go:embed ") {
@@ -243,22 +243,4 @@ func (r *reader) glob(file, pattern string) bool {
 	}
 	r.seen[pattern] = len(names) > 0
 	return len(names) > 0
-}
-
-// linesWith are the lines that have one of some signs, for each sign. It is much faster than an expression.
-func linesWith(text []byte, signs ...string) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		for _, sign := range signs {
-			for rest := text; ; {
-				before, _, has := bytes.Cut(rest, []byte(sign))
-				if !has {
-					break
-				}
-				var line []byte
-				if line, rest, _ = bytes.Cut(rest[bytes.LastIndexByte(before, '\n')+1:], []byte("\n")); !yield(string(line)) {
-					return
-				}
-			}
-		}
-	}
 }
