@@ -169,6 +169,21 @@ def test_1(tmp_path):
 	}
 }
 
+// TestBytecodeThatATestWritesIsRead, as by one of a tool that instruments modules.
+func TestBytecodeThatATestWritesIsRead(t *testing.T) {
+	t.Parallel()
+	const id = "test_a.py::T::test_a"
+	runChunk(t, map[string]string{"lib.py": "N = 1\n", "test_a.py": `import marshal, py_compile, unittest
+class T(unittest.TestCase):
+    def test_a(self):
+        with open(py_compile.compile("lib.py"), "r+b") as f:
+            f.seek(16)
+            marshal.dump(compile("N = 2", "lib.py", "exec"), f)
+        import lib
+        self.assertEqual(lib.N, 2)
+`}, suite.Config{Framework: suite.Unittest, Cases: ids(id)}).want(t, id, labmesh.TestPassed, "")
+}
+
 // TestAnImportCallsNothingThatATestHasReplaced: it may count the calls of open while the code under test imports a module.
 func TestAnImportCallsNothingThatATestHasReplaced(t *testing.T) {
 	t.Parallel()

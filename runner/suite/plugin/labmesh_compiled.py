@@ -98,8 +98,8 @@ def make_parent(path: str) -> None:
 
 
 def uncompiled(path: str) -> bool:
-    """Whether a module is of the suite, or was installed without its bytecode, as by uv. At home the first run writes that."""
-    return path.startswith(ROOT) or path.startswith(INSTALLED) and not _own.access(_own.cache_of(path), os.R_OK)
+    """Whether a module of the suite, or one that is installed, has no bytecode beside it, as after uv. At home the first run writes that."""
+    return path.startswith((ROOT, *INSTALLED)) and not _own.access(_own.cache_of(path), os.R_OK)
 
 
 def keep_compiled(directory: str) -> None:
