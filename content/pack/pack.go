@@ -99,6 +99,7 @@ func Dir(ctx context.Context, root string, opts Options, put Put) (*content.Mani
 		opts.Begin()
 	}
 	s := &stream{ctx: ctx, trees: trees, opts: opts}
+	defer s.dir.close()
 	defer s.close()
 	chunks, err := cut(ctx, s, put)
 	if err != nil {

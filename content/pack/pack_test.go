@@ -490,24 +490,21 @@ func TestAChunkThatCannotBeReadEndsIt(t *testing.T) {
 	}
 }
 
+// TestManyFiles are written in parts, which begin anywhere in a chunk and share directories.
 func TestManyFiles(t *testing.T) {
 	t.Parallel()
-	root, n := t.TempDir(), 5_000
-	for d := range n / 500 {
-		must.Do(t, os.MkdirAll(filepath.Join(root, fmt.Sprint(d)), 0o755))
-		for i := range 500 {
-			must.Do(t, os.WriteFile(filepath.Join(root, fmt.Sprint(d), fmt.Sprint("file-", i)), []byte{byte(i), byte(d)}, 0o644))
+	for _, longest := range []int{0, 8000} {
+		files, r := map[string]string{"0/link": "-> file-1", "9/empty/": ""}, rand.NewChaCha8([32]byte{4})
+		for i := range 1500 {
+			data := make([]byte, i*i%(longest+1))
+			_, _ = r.Read(data)
+			files[fmt.Sprintf("%d/file-%d", i/500, i)] = strings.TrimLeft(string(data), "#-")
 		}
-	}
-	var c chunks
-	began := time.Now()
-	m := dir(t, &c, root, pack.Options{})
-	packed := time.Since(began)
-	began = time.Now()
-	to := t.TempDir()
-	must.Do(t, pack.Unpack(t.Context(), m, to, content.Limits{}, c.get(m)))
-	t.Logf("%d files: %d bytes in %d chunks; packed in %s, unpacked in %s", n, m.Size(), len(m.Chunks), packed, time.Since(began))
-	if m.Files != n {
-		t.Errorf("%d files", m.Files)
+		var c chunks
+		m, to := dir(t, &c, write(t, t.TempDir(), files), pack.Options{}), t.TempDir()
+		must.Do(t, pack.Unpack(t.Context(), m, to, content.Limits{}, c.get(m)))
+		if !maps.Equal(read(t, to), files) || m.Files != len(files) {
+			t.Errorf("%d files of up to %d bytes came back otherwise", m.Files, longest)
+		}
 	}
 }

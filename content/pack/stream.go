@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path"
 	"syscall"
 
 	"github.com/labmesh/labmesh"
@@ -22,6 +23,7 @@ type stream struct {
 
 	next    int // of trees.entries
 	open    *os.File
+	dir     heldDir
 	current content.File
 	done    []content.File
 	bytes   int64
@@ -80,7 +82,7 @@ func (s *stream) advance() error {
 		s.done = append(s.done, e.File)
 		return nil
 	}
-	f, mode, err := openRegular(e.root, e.name)
+	f, mode, err := s.dir.openRegular(e.root, e.name)
 	if err != nil {
 		return s.trees.refuse(s.opts, e.Path, err)
 	}
@@ -96,6 +98,32 @@ func (s *stream) close() {
 	if s.open != nil {
 		_ = s.open.Close() // it was only read
 		s.open = nil
+	}
+}
+
+// heldDir is the directory of the last file that was opened: a root would walk the whole way to each of its files.
+type heldDir struct {
+	of, dir *os.Root
+	name    string // of dir in of
+}
+
+func (h *heldDir) openRegular(root *os.Root, file string) (*os.File, os.FileMode, error) {
+	at, name := path.Split(file)
+	if h.dir == nil || h.of != root || h.name != at {
+		h.close()
+		dir, err := root.OpenRoot(at + ".") // by the dot it opens nothing but a directory
+		if err != nil {
+			return nil, 0, cause(err)
+		}
+		*h = heldDir{root, dir, at}
+	}
+	return openRegular(h.dir, name)
+}
+
+func (h *heldDir) close() {
+	if h.dir != nil {
+		_ = h.dir.Close() // it was only read
+		h.dir = nil
 	}
 }
 

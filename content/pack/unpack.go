@@ -8,7 +8,10 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"runtime"
+	"slices"
 	"strings"
+	"syscall"
 
 	"golang.org/x/sync/errgroup"
 
@@ -16,11 +19,16 @@ import (
 	"github.com/labmesh/labmesh/content"
 )
 
-// readAhead is how many chunks are fetched and checked before they are written.
-const readAhead = 2
+const (
+	readAhead = 2 // chunks are fetched and checked before they are written
+
+	// To make a small file is work for a processor, not for the disk: several write a part of a tree each.
+	writersMax     = 4
+	partFilesLeast = 200
+)
 
 // Get reads the i-th chunk of a manifest, checked against its hash. It may use
-// buf, which is free again at the next call but one.
+// buf, which is not in use. Several goroutines call it.
 type Get func(ctx context.Context, i int, buf []byte) ([]byte, error)
 
 // Index reads the list of a tree's entries, checked as [content.DecodeIndex]
@@ -68,19 +76,29 @@ func Unpack(ctx context.Context, m *content.Manifest, dir string, lim content.Li
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return fmt.Errorf("unpack: %w", err)
 	}
-	root, err := os.OpenRoot(dir)
+	parts, ctx := errgroup.WithContext(ctx)
+	for part := range slices.Chunk(files, max(len(files)/min(writersMax, runtime.GOMAXPROCS(0))+1, partFilesLeast)) {
+		parts.Go(func() error {
+			return writeIn(dir, func(w *writer) error { return w.files(ctx, m, part, get) })
+		})
+	}
+	if err = parts.Wait(); err == nil {
+		err = writeIn(dir, func(w *writer) error { return w.links(files) }) // last: no file is ever written through one
+	}
 	if err != nil {
 		return fmt.Errorf("unpack: %w", err)
 	}
-	w := &writer{dirs: []openDir{{root: root}}}
-	err = w.files(ctx, m, files, get)
-	if err == nil {
-		err = w.links(files) // last: no file is ever written through one
-	}
-	if err = errors.Join(err, w.close()); err != nil {
-		return fmt.Errorf("unpack: %w", err)
-	}
 	return nil
+}
+
+// writeIn gives write a writer of dir.
+func writeIn(dir string, write func(*writer) error) error {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	w := &writer{dirs: []openDir{{root: root}}}
+	return errors.Join(write(w), w.close())
 }
 
 // writer writes entries in order. It holds the directories on the way to where
@@ -134,8 +152,13 @@ func (w *writer) enter(p string) (*os.Root, error) {
 	return d.root, nil
 }
 
-// files writes the files and empty directories, while the next chunks are read.
+// files writes the files and empty directories among entries that follow one another, while the next chunks are read.
 func (w *writer) files(ctx context.Context, m *content.Manifest, files []content.File, get Get) error {
+	last := files[len(files)-1]
+	first, skip := 0, files[0].Offset
+	for ; first < len(m.Chunks) && skip >= int64(m.Chunks[first].Size); first++ {
+		skip -= int64(m.Chunks[first].Size)
+	}
 	work, ctx := errgroup.WithContext(ctx)
 	full := make(chan []byte, readAhead)
 	free := make(chan []byte, readAhead+1)
@@ -143,8 +166,7 @@ func (w *writer) files(ctx context.Context, m *content.Manifest, files []content
 		free <- nil
 	}
 	work.Go(func() error {
-		var at int64
-		for i := 0; i < len(m.Chunks) && at < m.Bytes; i++ {
+		for i, at := first, files[0].Offset-skip; i < len(m.Chunks) && at < last.Offset+last.Size; i++ {
 			var buf []byte
 			select {
 			case buf = <-free:
@@ -167,6 +189,9 @@ func (w *writer) files(ctx context.Context, m *content.Manifest, files []content
 	})
 	work.Go(func() error {
 		s := source{ctx: ctx, full: full, free: free}
+		if err := s.copy(io.Discard, skip); err != nil {
+			return err
+		}
 		for _, f := range files {
 			if err := w.entry(f, &s); err != nil {
 				return err
@@ -190,7 +215,7 @@ func (w *writer) entry(f content.File, from *source) error {
 	if err != nil {
 		return err
 	}
-	out, err := dir.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, f.Mode())
+	out, err := dir.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL|syscall.O_NONBLOCK, f.Mode()) // the last spares four calls of fcntl
 	if err != nil {
 		return fmt.Errorf("write %q: %w", f.Path, cause(err))
 	}
