@@ -117,7 +117,7 @@ func (r *repoCopy) objects(ctx context.Context, common, tips, contents string) {
 	dir := filepath.Join(r.to, "objects", "pack")
 	shallow, _ := readSmall(filepath.Join(common, "shallow")) // most have none
 	kept := keptPackOf(common, tips, contents, string(shallow))
-	if r.err != nil || !r.whole && kept.copyTo(dir) {
+	if r.err != nil || !r.whole && (kept.copyTo(dir) || r.tooLong(ctx, tips, keptPackOf(common, tips, string(shallow)))) {
 		return
 	}
 	objects := r.history(ctx, tips) + contents
@@ -170,10 +170,20 @@ func (r *repoCopy) history(ctx context.Context, from string) string {
 	if r.whole {
 		return r.ask(ctx, from, "rev-list", "--stdin", "--objects")
 	}
-	if r.ask(ctx, from, "rev-list", "--stdin", "--max-count=1", "--skip="+strconv.Itoa(outlineCommitsMax)) != "" {
-		r.err = fmt.Errorf("it has more than %d commits", outlineCommitsMax)
-	}
 	return r.ask(ctx, from, "rev-list", "--stdin", "--objects", "--filter=blob:none")
+}
+
+// tooLong fails where some tips have more commits behind them than an outline may have. To count so many takes git 0.15 s: an empty pack
+// is kept, which says so to the next run.
+func (r *repoCopy) tooLong(ctx context.Context, tips string, none keptPack) bool {
+	if _, err := os.Stat(string(none)); err != nil {
+		if r.ask(ctx, tips, "rev-list", "--stdin", "--max-count=1", "--skip="+strconv.Itoa(outlineCommitsMax)) == "" {
+			return false
+		}
+		_ = none.replaceBy(filepath.Join(r.to, "objects", "pack")) // which is still empty. Else the next run counts again
+	}
+	r.err = fmt.Errorf("it has more than %d commits", outlineCommitsMax)
+	return true
 }
 
 // contents lists the objects of those files in a listing that are to have content. Field is where its entries name them.

@@ -3,6 +3,7 @@ package pack_test
 import (
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -121,6 +122,29 @@ func TestALinkThatIsNamedAsADirectoryIsFollowed(t *testing.T) {
 	got := packed(t, root, pack.Options{Rules: []string{`!a/d\[1]/`, "!other", "!up/", "!*/", "*.key", "*.raw"}, Refused: func(string, error) {}, Private: func(p string) { private = append(private, p) }})
 	if !slices.Equal(got, []string{"a/d[1]/.env", "a/d[1]/x"}) || len(private) != 1 {
 		t.Errorf("%q, of which %q are private", got, private)
+	}
+}
+
+func TestALongHistoryHasNoOutline(t *testing.T) {
+	t.Parallel()
+	root := repository(t)
+	long := exec.CommandContext(t.Context(), "git", "-C", root, "fast-import", "--quiet")
+	long.Stdin = strings.NewReader(strings.Repeat("commit refs/remotes/origin/long\ncommitter a <a@example.org> 1 +0000\ndata 0\n\n", 20_001))
+	must.Do(t, long.Run())
+	var failed error
+	outlined := func() bool { // it packs twice
+		_, err := os.Stat(filepath.Join(copyOf(t, root, pack.Options{Outline: func(err error) { failed = err }}), ".git"))
+		return err == nil
+	}
+	if outlined() || failed == nil || !strings.Contains(failed.Error(), "more than 20000 commits") {
+		t.Errorf("there is an outline, or none for %v", failed)
+	}
+	if kept := must.Get(fs.Glob(os.DirFS(root), ".git/labmesh-outline/*"))(t); len(kept) != 1 {
+		t.Errorf("for the next run it keeps %q", kept)
+	}
+	git(t, root, "update-ref", "-d", "refs/remotes/origin/long")
+	if !outlined() || failed != nil {
+		t.Errorf("without the long branch there is none: %v", failed)
 	}
 }
 
