@@ -17,6 +17,13 @@ func (c *Client) Status(ctx context.Context) (api.Status, error) {
 	return s, err
 }
 
+// Glance is [Client.Status] without Disk, which is work for the node to measure.
+func (c *Client) Glance(ctx context.Context) (api.Status, error) {
+	var s api.Status
+	err := c.do(ctx, call{method: http.MethodGet, path: "/status", query: url.Values{"brief": {"1"}}, out: &s})
+	return s, err
+}
+
 // Peers are the members of the mesh as the node reaches them.
 func (c *Client) Peers(ctx context.Context) (api.PeerList, error) {
 	var list api.PeerList

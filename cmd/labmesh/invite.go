@@ -50,7 +50,7 @@ a password. On the next machine labmesh up --join - asks for it, or reads it fro
 			if a.json {
 				return a.printJSON(reply)
 			}
-			if st, err := c.Status(cmd.Context()); err == nil && role == string(labmesh.RoleNode) {
+			if st, err := c.Glance(cmd.Context()); err == nil && role == string(labmesh.RoleNode) {
 				a.note("note: voters now: %s", votersSay(st))
 			}
 			noteLocal(a, reply.Invite)

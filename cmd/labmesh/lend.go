@@ -71,7 +71,7 @@ func newLendCommand(a *app, lend bool, cmd *cobra.Command) *cobra.Command {
 			return err
 		}
 		defer c.Close()
-		here, err := c.Status(cmd.Context())
+		here, err := c.Glance(cmd.Context())
 		if err != nil {
 			return err
 		}

@@ -261,7 +261,7 @@ func (s *machineService) sayReady(ctx context.Context, a *app) error {
 			last = err
 			continue
 		}
-		st, err := c.Status(ctx)
+		st, err := c.Glance(ctx)
 		c.Close()
 		if last = err; err == nil && st.Leader != "" {
 			sudo := ""

@@ -24,7 +24,7 @@ func (r *testRun) activateThere(ctx context.Context, task *labmesh.Spec) {
 		r.a.note("labmesh: tests run in %s on workers that can read it; with --requirements none they do not", printable(at))
 	}
 	if r.p.Framework == suiterun.Pytest && environment.HasPytest(at) && (isLoopback(r.c.URL()) || nodeHere(r.a.lookup)) {
-		if status, err := r.c.Status(ctx); err == nil { // else the submit says what is wrong
+		if status, err := r.c.Glance(ctx); err == nil { // else the submit says what is wrong
 			setUnlessGiven(task, suiterun.PytestAt, string(status.Node))
 		}
 	}

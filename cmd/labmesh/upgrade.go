@@ -111,7 +111,7 @@ func (r *rollout) follow(ctx context.Context, plan *api.UpgradePlan) error {
 
 func (r *rollout) restartAll(ctx context.Context, todo []*api.NodeBinary) error {
 	for i := range todo {
-		if s, err := r.client.Status(ctx); err == nil && labmesh.NodeID(s.Leader) == todo[i].Node { // it leads since the plan was made
+		if s, err := r.client.Glance(ctx); err == nil && labmesh.NodeID(s.Leader) == todo[i].Node { // it leads since the plan was made
 			todo[i], todo[len(todo)-1] = todo[len(todo)-1], todo[i]
 		}
 		name, began := cell(todo[i].Hostname), time.Now()

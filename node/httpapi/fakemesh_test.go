@@ -25,6 +25,10 @@ func (f *fake) Status(context.Context) api.Status {
 	}
 }
 
+func (f *fake) Disk() *api.DiskUse {
+	return &api.DiskUse{Total: 90, Free: 60, Kinds: []api.DiskKind{{Kind: "ledger", Bytes: 7}}}
+}
+
 func (f *fake) Ready() error { return f.down }
 
 func (f *fake) ListWorkers(context.Context) ([]Worker, error) {

@@ -85,6 +85,9 @@ type leafStatus func() api.Status
 // Status is what the leaf knows itself.
 func (f leafStatus) Status(context.Context) api.Status { return f() }
 
+// Disk is not measured on a leaf.
+func (leafStatus) Disk() *api.DiskUse { return nil }
+
 // rewrite sends a request to whichever replica is dialled.
 func rewrite(r *httputil.ProxyRequest) {
 	r.Out.URL.Scheme, r.Out.URL.Host, r.Out.Host = "http", "localhost", "localhost"

@@ -13,7 +13,14 @@ type meshAPI struct {
 }
 
 func (a *meshAPI) status(w http.ResponseWriter, r *http.Request, _ Caller) error {
+	brief, err := isSet(r.URL.Query(), "brief")
+	if err != nil {
+		return err
+	}
 	s := a.mesh.Status(r.Context())
+	if !brief {
+		s.Disk = a.mesh.Disk()
+	}
 	s.Voters, s.Replicas, s.Leaves, s.Warnings = orNone(s.Voters), orNone(s.Replicas), orNone(s.Leaves), orNone(s.Warnings)
 	return sendJSON(w, s)
 }

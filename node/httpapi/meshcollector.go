@@ -22,6 +22,7 @@ type gauge struct {
 // teller knows how the mesh stands.
 type teller interface {
 	Status(ctx context.Context) api.Status
+	Disk() *api.DiskUse
 }
 
 // meshCollector shows the mesh as [Mesh.Status] has it at each scrape.
@@ -93,8 +94,8 @@ func (m *meshCollector) Collect(ch chan<- prometheus.Metric) {
 		show(m.tasks, float64(s.Tasks[string(p)]), string(p))
 	}
 	show(m.build, 1, m.version)
-	if s.Disk != nil {
-		for _, k := range s.Disk.Kinds {
+	if disk := m.mesh.Disk(); disk != nil {
+		for _, k := range disk.Kinds {
 			show(m.disk, float64(k.Bytes), k.Kind)
 		}
 	}

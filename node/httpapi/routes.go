@@ -80,7 +80,8 @@ func (a *API) routes(s Service) []route {
 func (a *meshAPI) routes() []route {
 	return []route{
 		{method: "GET", path: "/status", may: keys, serve: a.status,
-			summary: "The mesh at a glance, as this node sees it; also when there is no leader", out: api.Status{}},
+			summary: "The mesh at a glance, as this node sees it; also when there is no leader", out: api.Status{},
+			params: []param{{"brief", "query", "1: without disk, for which the node may look at all its files", "", nil}}, errors: []int{400}},
 		{method: "GET", path: "/api/peers", may: watchers, serve: a.peers,
 			summary: "The members of the mesh: whether this node reaches them just now, and how their clocks go", out: api.PeerList{}},
 		{method: "GET", path: "/api/backup", may: admins, serve: a.backup, stream: true,

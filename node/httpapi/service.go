@@ -254,6 +254,8 @@ type LogRequest struct {
 // Mesh is what can be asked of the mesh itself.
 type Mesh interface {
 	Status(ctx context.Context) api.Status
+	// Disk is what the data dir takes, or nil. It may have all files there looked at, so Status is without it.
+	Disk() *api.DiskUse
 	// Peers asks every member of the mesh whether it is there. It takes some seconds where one is not.
 	Peers(ctx context.Context) api.PeerList
 	// Ready is nil when this node knows a leader and has caught up.

@@ -15,11 +15,15 @@ import (
 func TestStatus(t *testing.T) {
 	t.Parallel()
 	a, _ := newAPI(t, newFake())
+	const disk = `"disk":{"total_bytes":90,"free_bytes":60,"kinds":[{"kind":"ledger","bytes":7}]},`
 	const want = `{"workers":{"total":2,"active":1,"idle":1,"held":0,"offline":1},"tasks":{"assigned":0,"cancelled":0,"cancelling":0,"completed":0,"failed":0,` +
 		`"pending":4,"running":0,"timed_out":0,"total":4},"uptime":90,"version":"v1","node_id":"n1","mesh_id":"m","role":"leader","leader":"n1","term":3,` +
-		`"voters":["n1"],"replicas":[],"leaves":[],"voters_alive":0,"quorum":1,"survives":0,"applied_index":9,"ledger_index":8,"stale_seconds":0,"warnings":[]}`
-	if got := strings.TrimSpace(do(a, "GET", "/status", "").Body.String()); got != want {
-		t.Errorf("got  %s\nwant %s", got, want)
+		`"voters":["n1"],"replicas":[],"leaves":[],"voters_alive":0,"quorum":1,"survives":0,"applied_index":9,"ledger_index":8,"stale_seconds":0,` +
+		disk + `"warnings":[]}`
+	for path, want := range map[string]string{"/status": want, "/status?brief=1": strings.Replace(want, disk, "", 1)} {
+		if got := strings.TrimSpace(do(a, "GET", path, "").Body.String()); got != want {
+			t.Errorf("%s:\ngot  %s\nwant %s", path, got, want)
+		}
 	}
 }
 
@@ -202,7 +206,7 @@ func TestMetrics(t *testing.T) {
 		`labmesh_http_requests_total{code="404",method="GET",route="other"} 1`,
 		`labmesh_http_request_seconds_count{route="/api/tasks"} 2`,
 		`labmesh_tasks{status="pending"} 4`, `labmesh_workers{state="offline"} 1`, `labmesh_is_leader 1`, `labmesh_applied_index 9`, `labmesh_build_info{version="v1"} 1`,
-		"go_goroutines ", "process_resident_memory_bytes ",
+		`labmesh_disk_bytes{kind="ledger"} 7`, "go_goroutines ", "process_resident_memory_bytes ",
 	} {
 		if !strings.Contains(got, "\n"+line) {
 			t.Errorf("no line %s", line)

@@ -16,6 +16,7 @@ import (
 // How old figures of the disk may be, and how long somebody waits for the first ones.
 const (
 	diskFresh = time.Minute
+	diskRest  = 100 // times as long as it took to measure them, if that is more: a data dir may have a million files
 	diskWait  = 500 * time.Millisecond
 )
 
@@ -37,31 +38,40 @@ type diskUse struct {
 	dir, ledger string // the ledger may be elsewhere
 
 	mu      sync.Mutex
-	last    *api.DiskUse
-	at      time.Time
+	last    []api.DiskKind
+	stale   time.Time     // from when on that is
 	looking chan struct{} // closed when the look is over; nil while nobody looks
 }
 
-// get is what was measured last; nil if that takes long, or cannot be done.
-func (d *diskUse) get() *api.DiskUse {
-	if d.dir == "" {
+// Disk is what the data dir of this node takes; nil if it takes long to find out, or cannot be done.
+func (s *Mesh) Disk() *api.DiskUse {
+	room, err := disk.Of(s.disk.dir)
+	if err != nil {
 		return nil
 	}
+	if kinds := s.disk.get(); kinds != nil {
+		return &api.DiskUse{Total: room.Total, Free: room.Free, Kinds: kinds}
+	}
+	return nil
+}
+
+// get is what was measured last; nil if that takes long.
+func (d *diskUse) get() []api.DiskKind {
 	d.mu.Lock()
-	if d.looking == nil && time.Since(d.at) > diskFresh {
+	if began := time.Now(); d.looking == nil && began.After(d.stale) {
 		over := make(chan struct{})
 		d.looking = over
 		go func() {
-			use := measureDisk(d.dir, d.ledger)
+			kinds := measureDisk(d.dir, d.ledger)
 			d.mu.Lock()
 			defer d.mu.Unlock()
-			d.last, d.at, d.looking = use, time.Now(), nil
+			d.last, d.stale, d.looking = kinds, time.Now().Add(max(diskFresh, diskRest*time.Since(began))), nil
 			close(over)
 		}()
 	}
 	last, looking := d.last, d.looking
 	d.mu.Unlock()
-	if last != nil || looking == nil {
+	if last != nil {
 		return last
 	}
 	select {
@@ -74,14 +84,10 @@ func (d *diskUse) get() *api.DiskUse {
 }
 
 // measureDisk adds up what files take. One that has several names counts once.
-func measureDisk(dir, ledger string) *api.DiskUse {
-	room, err := disk.Of(dir)
-	if err != nil {
-		return nil
-	}
-	use := &api.DiskUse{Total: room.Total, Free: room.Free, Kinds: make([]api.DiskKind, len(diskKinds))}
+func measureDisk(dir, ledger string) []api.DiskKind {
+	kinds := make([]api.DiskKind, len(diskKinds))
 	for i, k := range diskKinds {
-		use.Kinds[i].Kind = k.kind
+		kinds[i].Kind = k.kind
 	}
 	linked := map[uint64]bool{}
 	add := func(path string, kind int) {
@@ -92,7 +98,7 @@ func measureDisk(dir, ledger string) *api.DiskUse {
 		if st.Mode&unix.S_IFMT == unix.S_IFREG && st.Nlink > 1 {
 			linked[st.Ino] = true
 		}
-		use.Kinds[kind].Bytes += st.Blocks * 512
+		kinds[kind].Bytes += st.Blocks * 512
 	}
 	_ = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
 		if name, _ := filepath.Rel(dir, path); err == nil {
@@ -106,7 +112,7 @@ func measureDisk(dir, ledger string) *api.DiskUse {
 			add(f, 0)
 		}
 	}
-	return use
+	return kinds
 }
 
 func kindOf(name string) int {

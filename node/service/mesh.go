@@ -31,7 +31,7 @@ type Mesh struct {
 // Ready is nil when this node knows a leader and has caught up.
 func (s *Mesh) Ready() error { return s.log.ready() }
 
-// Status is the mesh as this node sees it; it needs no leader.
+// Status is the mesh as this node sees it, without [Mesh.Disk]; it needs no leader.
 func (s *Mesh) Status(context.Context) api.Status {
 	view, rs := s.log.View(), s.log.Status()
 	out := api.Status{
@@ -78,7 +78,6 @@ func (s *Mesh) Status(context.Context) api.Status {
 		}
 	}
 	bears(&out, s.host.Heard(), view)
-	out.Disk = s.disk.get()
 	if r := view.Ended.Retention(); r.Seconds > 0 {
 		out.Retention = &r
 	}

@@ -16,7 +16,7 @@ import (
 
 // ask asks a node how the mesh is, and for its tasks where they are not known yet.
 func ask(ctx context.Context, c *client.Client, tasks bool) (n news, err error) {
-	if n.status, err = c.Status(ctx); err != nil {
+	if n.status, err = c.Glance(ctx); err != nil {
 		return n, err
 	}
 	if n.workers, err = c.Workers(ctx); err != nil || !tasks {

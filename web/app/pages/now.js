@@ -16,7 +16,7 @@ const aboutWorkers = (e) => e.type.startsWith("worker_");
 
 export default function Now() {
   const fresh = useRef(false); // nothing has run yet: the first task changes the page
-  const status = useData((signal) => get("status", {}, signal), [], { on: (e) => aboutWorkers(e) || (fresh.current && e.type === "task_submitted"), every: 10_000, after: 300 });
+  const status = useData((signal) => get("status", { brief: "1" }, signal), [], { on: (e) => aboutWorkers(e) || (fresh.current && e.type === "task_submitted"), every: 10_000, after: 300 });
   const workers = useData(async (signal) => (await get("api/workers", {}, signal)).workers, [], { on: aboutWorkers, every: 60_000 });
   const s = status.data;
   if (!s) return html`<${Head} title="Now" />${status.error ? html`<${Trouble} error=${status.error} retry=${status.reload} />` : html`<${Loading} />`}`;
