@@ -88,6 +88,13 @@ func (c *chunk) filesStarted(files int, inCases float64, start *estimate.Start, 
 	return true
 }
 
+// behindSlow is how long a new case is thought to take, at least, while the one before it has run for so many seconds at speed 1. Slow tests
+// stand together, also after so many quick ones that the mean of their file does not show it.
+func behindSlow(running float64) float64 {
+	const slow = 3 // seconds
+	return (running - slow) / 2
+}
+
 // guess makes the estimate of what is left again: cases may have been guessed when less was known.
 func (c *chunk) guess(times *estimate.Times, now time.Time) {
 	if now.Sub(c.guessed) < max(guessEvery, time.Duration(len(c.left))*guessEach) {
@@ -101,7 +108,9 @@ func (c *chunk) guess(times *estimate.Times, now time.Time) {
 		}
 		e := it.estimate(times)
 		if it.guess = e.Seconds; c.starts == nil && it.file == at.file && at.Case.Seconds == 0 {
-			it.guess = e.Beside(sofar)
+			if it.guess = e.Beside(sofar); it.number == at.number+1 && !it.sure {
+				it.guess = max(it.guess, behindSlow(sofar))
+			}
 		}
 		if c.rest += it.guess; it.guess != before { // to write them all takes most of the time of a plan
 			c.left[it] = it.guess

@@ -186,10 +186,11 @@ func (p *plan) onward(s slot) []*item {
 			longest = i
 		}
 	}
-	reach := 0 // of later: so many are to be taken, however long they take
+	reach := 0                       // of later: so many are to be taken, however long they take
+	most := float64(chunkSecondsMax) // seconds from now, also to come to the end of a file
 	switch it, slack := later[longest], p.slack(s, later[longest:]); {
 	case p.urgent(it) && longest > 0 && slack > max(growLeast, later[0].guess/s.w.Speed()): // it could not come back, and would idle at the end
-		later, goal = later[:longest], min(goal, slack)
+		later, goal, most = later[:longest], min(goal, slack), min(most, s.free+slack+seamLateMax)
 	case p.urgent(it) && p.passes(s, later[:longest], it):
 		later = later[longest:]
 	case p.urgent(it): // nothing is to come between
@@ -206,7 +207,7 @@ func (p *plan) onward(s slot) []*item {
 	if n < len(later) && later[n].unparted(slices.Concat(s.last.items, later[:n])) {
 		until = min(seamShare*p.rest(), p.rest()+seamLateMax)
 	}
-	return later[:seam(later, n, (min(until, chunkSecondsMax)-s.free)*s.w.Speed()-seconds)]
+	return later[:seam(later, n, (min(until, most)-s.free)*s.w.Speed()-seconds)]
 }
 
 // slack is how many seconds before the others a slot ends that gets no more than some cases.

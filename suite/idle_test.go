@@ -116,3 +116,24 @@ func TestCrashesAreSharedOut(t *testing.T) {
 		}
 	}
 }
+
+// TestWhereALongCaseStands decides much on two slots, since an interpreter cannot go back in the suite.
+func TestWhereALongCaseStands(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		files  [][]float64
+		known  bool
+		opened int     // as how many files
+		most   float64 // seconds
+	}{
+		"in a short file, which a fresh interpreter would end later": {[][]float64{each(3, 0.02), append(each(70, 0.002), 0.8)}, true, 1, 1.1},
+		"behind a file that is to be parted for it":                  {[][]float64{each(10, 1.2), each(24, 0.5), {11, 0.7}}, true, 100, 19},
+		"beside another, at the end of many quick ones":              {[][]float64{append(each(60, 0.005), 12, 0.005, 12), each(4, 0.3)}, false, 100, 19},
+	} {
+		m := afterImports(0.3, 2, c.known, c.files...)
+		m.files = c.opened
+		if must.Do(t, m.run()); m.now > c.most {
+			t.Errorf("%s: %.2f s, want at most %g", name, m.now, c.most)
+		}
+	}
+}

@@ -90,7 +90,7 @@ func (p *parting) whole(f *file) bool { return f.items[0].Case.Chained || p.shor
 // a file that proves long while it runs can be parted then.
 func (p *parting) short(f *file) bool {
 	total, longest, seen := 0.0, 0.0, 0
-	fresh, freshSeen := 0.0, 0 // of those that are new in this run
+	fresh, freshSeen, running := 0.0, 0, 0.0 // of those that are new in this run
 	for _, it := range f.items {
 		seconds, known := p.took(it)
 		if known {
@@ -98,6 +98,9 @@ func (p *parting) short(f *file) bool {
 		}
 		if known && it.Case.Seconds == 0 {
 			fresh, freshSeen = fresh+seconds, freshSeen+1
+			if it.at == out {
+				running = max(running, seconds)
+			}
 		}
 	}
 	if unknown := len(f.items) - seen; unknown > 0 {
@@ -108,7 +111,7 @@ func (p *parting) short(f *file) bool {
 		if fresh > longCase {
 			each = max(each, fresh/float64(freshSeen+1))
 		}
-		total, longest = total+each*float64(unknown), max(longest, each)
+		total, longest = total+max(each*float64(unknown), behindSlow(running)), max(longest, each)
 	}
 	return total-longest < partWorth && !f.late()
 }
@@ -154,7 +157,7 @@ func (p *parting) take(s slot, items []*item) []*item {
 	return f.items
 }
 
-// leave rounds the cases that a chunk is to leave to a slot: of a file that stays whole it leaves all or none.
+// leave rounds the cases that a chunk is to leave to a slot: of a file that stays whole it leaves all or none, whichever is closer in time.
 func (p *parting) leave(c *chunk, items []*item, to *slot) (whole []*item) {
 	for _, some := range byFile(items) {
 		of := some[0].file
@@ -166,7 +169,7 @@ func (p *parting) leave(c *chunk, items []*item, to *slot) (whole []*item) {
 			continue // a chunk gives back each file by itself, and may have come to the first
 		}
 		all := slices.DeleteFunc(slices.Clone(of.items), func(it *item) bool { return it.chunk != c.ID })
-		if _, left := c.left[all[0]]; left && all[0] != p.runs(c) && all[0].number > to.after() && 2*len(some) > len(all) && !slices.ContainsFunc(all, to.w.cannot) {
+		if _, left := c.left[all[0]]; left && all[0] != p.runs(c) && all[0].number > to.after() && 2*c.takes(some) > c.takes(all) && !slices.ContainsFunc(all, to.w.cannot) {
 			whole = append(whole, all...)
 		}
 	}
