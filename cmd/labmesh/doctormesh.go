@@ -35,7 +35,7 @@ func askMesh(ctx context.Context, c *client.Client, none error) (m meshAsked) {
 		m.none = none
 		return m
 	}
-	if m.status, m.none = c.Glance(ctx); m.none != nil {
+	if m.status, m.none = c.Status(ctx); m.none != nil {
 		return m
 	}
 	m.peers, m.noPeers = c.Peers(ctx)
