@@ -111,6 +111,66 @@ def test_c(): assert 0
 `})
 }
 
+// TestAConftestSeesWhetherAPathWasTyped, and no option of labmesh: many run other tests then.
+func TestAConftestSeesWhetherAPathWasTyped(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	for _, c := range []struct{ path, testpaths, noPath, want string }{
+		{"t", "t", "", "pytest ['t', '-s'] ['t', '-s'] ['t'] 1"},
+		{"t", "t", "1", "pytest ['-s'] ['-s'] [] 3"},
+		{".", "", "", "pytest ['-s'] ['.', '-s'] ['.'] 1"},
+		{".", "", "1", "pytest ['-s'] ['-s'] [] 2"},
+	} {
+		b := newBed(t)
+		a := b.attempt(t, map[string]string{"pytest.ini": "[pytest]\ntestpaths = " + c.testpaths, "t/test_a.py": "def test_a(request): raise KeyError(request.config.seen)\n", "conftest.py": `
+import os, sys
+def pytest_configure(config):
+    seen = os.path.basename(os.environ["_"]), sys.argv[1:], list(config.invocation_params.args), config.option.file_or_dir, config.args_source.value
+    config.seen = " ".join(map(str, seen))
+`}, suite.Config{Framework: suite.Pytest, Paths: ids(c.path), Args: ids("-s"), Share: &suite.Share{Parts: 1}})
+		a.Task.Spec.Env = map[string]string{"MESH_TEST_NO_PATH": c.noPath}
+		got := b.run(t, a)
+		got.want(t, "t/test_a.py::test_a", labmesh.TestFailed, `KeyError: "`+c.want+`"`)
+	}
+}
+
+// TestAConftestCannotSpreadTestsAgain: each process of pytest-xdist would run tests that other interpreters have.
+func TestAConftestCannotSpreadTestsAgain(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	c := runChunk(t, map[string]string{
+		"pytest.ini": "[pytest]\naddopts = -p no:xdist -p spread\n",
+		"spread.py": `import pytest
+def pytest_addoption(parser): parser.addoption("--tx", default=[])
+@pytest.hookimpl(trylast=True)
+def pytest_configure(config): config.spread = config.option.tx
+`,
+		"conftest.py": "def pytest_configure(config): config.option.tx = ['popen', 'popen']\n",
+		"test_a.py":   "import os\ndef test_a(request): assert request.config.spread == [] and os.environ['PYTEST_XDIST_WORKER'].startswith('gw')\n",
+	}, suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_a")})
+	c.want(t, "test_a.py::test_a", labmesh.TestPassed, "")
+}
+
+// TestFixturesFindTheWorkerInputOfXdist, unless they may want more of it, which only a controller has.
+func TestFixturesFindTheWorkerInputOfXdist(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	for hook, finds := range map[string]string{"": "True", "@pytest.hookimpl(optionalhook=True)\ndef pytest_configure_node(node): pass\n": "False"} {
+		b := newBed(t)
+		a := b.attempt(t, map[string]string{"conftest.py": "import pytest\n" + hook, "test_a.py": `import os, pytest
+@pytest.fixture(scope="module")
+def shared(request): return getattr(request.config, "workerinput", {}).get("workerid")
+@pytest.fixture
+def own(request): return getattr(request.config, "workerinput", {}).get("workerid")
+def test_a(shared, own, request):
+    assert shared == own and (own == os.environ["PYTEST_XDIST_WORKER"]) is ` + finds + ` and not hasattr(request.config, "workerinput")
+`}, suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_a")})
+		a.Task.Spec.Env = map[string]string{"MESH_TEST_XDIST": "auto"}
+		got := b.run(t, a)
+		got.want(t, "test_a.py::test_a", labmesh.TestPassed, "")
+	}
+}
+
 func TestTestsFindTheCommandLineAndBytecodeAsAtHome(t *testing.T) {
 	t.Parallel()
 	needPytest(t)

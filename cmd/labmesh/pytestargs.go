@@ -109,7 +109,7 @@ func takeArgs(a *app, f *testFlags, p *testPlan) error {
 	p.readSettings()
 	keep, configured := []string{}, p.settings.MaxFail
 	f.maxFail = configured
-	dist, warnings, junit := p.settings.Dist, p.settings.MaxWarnings, p.settings.JUnit
+	dist, warnings, junit, processes := p.settings.Dist, p.settings.MaxWarnings, p.settings.JUnit, ""
 	for _, w := range pytestWords(p.Args) {
 		if err := w.check(); err != nil {
 			return err
@@ -131,7 +131,7 @@ func takeArgs(a *app, f *testFlags, p *testPlan) error {
 				a.note("labmesh: tests share their files of snapshots, so the suite runs in one piece; --artifact PATTERN brings those back")
 			}
 		case "-n", "--numprocesses":
-			a.note("labmesh: %s %s is left out: the suite runs on all slots of the workers; --shards N bounds how many at the same time", w.name, w.value)
+			processes = w.value
 		}
 		if slices.Contains(writingOptions, w.name) && len(f.artifacts) == 0 {
 			a.note("labmesh: what %s writes stays on the workers, a part for each interpreter: --artifact PATTERN brings it back, and --shards 1 keeps it whole", w.name)
@@ -158,6 +158,10 @@ func takeArgs(a *app, f *testFlags, p *testPlan) error {
 	}
 	if f.failFast = f.failFast || f.maxFail == 1; f.maxFail != 1 && f.maxFail+configured > 0 && max(f.retryFailed, f.retries) == 0 {
 		keep = append(keep, fmt.Sprintf("--maxfail=%d", f.maxFail)) // no part of the suite has more failures than all of it may
+	}
+	if processes != "" {
+		f.env = append(slices.Clone(f.env), testProcesses+"="+processes)
+		a.note("labmesh: also with -n %s the suite runs on all slots of the workers; --shards N bounds how many at the same time", processes)
 	}
 	f.together = orElse(f.together, string(distUnits[dist]))
 	if most, _ := strconv.Atoi(warnings); most > 0 && f.shards == "" { // pytest refuses what is no number

@@ -4,6 +4,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -22,15 +23,17 @@ func TestArgumentsOfPytest(t *testing.T) {
 		args  string // what pytest still gets
 		flags func(*testFlags) bool
 	}{
-		"-x":                             {"", func(f *testFlags) bool { return f.failFast }},
-		"-xvs -k x":                      {"-v -s -k x", func(f *testFlags) bool { return f.failFast && len(f.shown) == 4 }},
-		"-rsN -rx":                       {"", func(f *testFlags) bool { return len(f.shown) == 2 }},
-		"--maxfail=3 -q":                 {"-q --maxfail=3", func(f *testFlags) bool { return f.maxFail == 3 && !f.failFast }},
-		"--maxfail 1":                    {"", func(f *testFlags) bool { return f.failFast }},
-		"--co -m x":                      {"-m x", func(f *testFlags) bool { return f.collectOnly }},
-		"-n4 --dist loadfile":            {"", func(f *testFlags) bool { return f.together == "file" }},
-		"--dist=loadgroup":               {"", func(f *testFlags) bool { return f.together == "file" }},
-		"-n auto -p no:randomly":         {"-p no:randomly", func(f *testFlags) bool { return f.together == "" }},
+		"-x":                  {"", func(f *testFlags) bool { return f.failFast }},
+		"-xvs -k x":           {"-v -s -k x", func(f *testFlags) bool { return f.failFast && len(f.shown) == 4 }},
+		"-rsN -rx":            {"", func(f *testFlags) bool { return len(f.shown) == 2 }},
+		"--maxfail=3 -q":      {"-q --maxfail=3", func(f *testFlags) bool { return f.maxFail == 3 && !f.failFast }},
+		"--maxfail 1":         {"", func(f *testFlags) bool { return f.failFast }},
+		"--co -m x":           {"-m x", func(f *testFlags) bool { return f.collectOnly }},
+		"-n4 --dist loadfile": {"", func(f *testFlags) bool { return f.together == "file" }},
+		"--dist=loadgroup":    {"", func(f *testFlags) bool { return f.together == "file" }},
+		"-n auto -p no:randomly": {"-p no:randomly", func(f *testFlags) bool {
+			return f.together == "" && slices.Equal(f.env, []string{"MESH_TEST_XDIST=auto"})
+		}},
 		"--durations 5 --junitxml=x":     {"", func(f *testFlags) bool { return f.durations == 5 && f.junit == "x" }},
 		"--junitxml=x --junit-xml o/b/y": {"", func(f *testFlags) bool { return f.junit == "o/b/y" && writable(f.junit) == nil }},
 		"--ignore=slow --deselect a::b":  {"--ignore=sub/slow --deselect=a::b", func(*testFlags) bool { return true }},

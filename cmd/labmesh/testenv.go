@@ -24,6 +24,12 @@ const addedOptions = "PYTEST_ADDOPTS"
 // testDir says where tests of Python begin, from the root of what is sent. It is no field of a chunk: older workers would refuse that.
 const testDir = "MESH_TEST_DIR"
 
+// testProcesses has the -n of pytest-xdist, which pytest does not get: a worker need not have that plugin.
+const testProcesses = "MESH_TEST_XDIST"
+
+// testNoPath says that pytest would find the paths of the suite by itself: none was typed.
+const testNoPath = "MESH_TEST_NO_PATH"
+
 // testInstalled has what is installed of the project, as JSON of at most installedBytesMax: each task of the suite carries it.
 const (
 	testInstalled     = "MESH_TEST_INSTALLED"

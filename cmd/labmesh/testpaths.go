@@ -18,6 +18,10 @@ func configuredPaths(args []string) []string {
 // defaultPaths are what runs where no path stands before --, with the arguments for pytest.
 func (f *testFlags) defaultPaths(a *app, rest []string) (paths, args []string, err error) {
 	paths = configuredPaths(rest)
+	said := "the testpaths of pytest: " + shorten(printable(strings.Join(paths, " ")), testNameChars)
+	if file, _ := pytestConfig(rest); len(paths) == 0 && file == "" && detect.SetsUpPytest(".") {
+		paths, said = []string{"."}, "pytest has no testpaths, so all tests below this directory run"
+	}
 	f.framework = orElse(f.framework, string(suiterun.Pytest))
 	if len(paths) == 0 || f.command != "" || f.framework != string(suiterun.Pytest) || len(rest) > 0 && !strings.HasPrefix(rest[0], "-") {
 		return nil, nil, usagef("labmesh test: it takes test files before --, e.g. labmesh test tests/test_model.py, or . for all that is here")
@@ -25,7 +29,8 @@ func (f *testFlags) defaultPaths(a *app, rest []string) (paths, args []string, e
 	if named, others := pathsAmong(rest); len(named) > 0 { // pytest passes over its testpaths then
 		return named, others, nil
 	}
-	a.note("labmesh: the testpaths of pytest: %s", shorten(printable(strings.Join(paths, " ")), testNameChars))
+	a.note("labmesh: %s", said)
+	f.env = append(slices.Clone(f.env), testNoPath+"=1")
 	if file := detect.Shadowed(paths); file != "" {
 		rest = append([]string{"-c", file}, rest...)
 	}

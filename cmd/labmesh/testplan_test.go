@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -80,12 +81,17 @@ func TestWithoutAPathPytestHasItsOwn(t *testing.T) {
 	var said strings.Builder
 	a := &app{err: &said}
 	for args, want := range map[string]string{"": "t checks.py", "-o testpaths=t": "t -c pytest.ini -o testpaths=t", "-c none.ini": "", "t/test_a.py": "",
+		"-o testpaths=": ". -o testpaths=",
 		"-xq t/test_a.py::test_b checks.py -k t": "t/test_a.py::test_b checks.py -x -q -k t", "--doctest-modules t": "t --doctest-modules", "--tb short t": "t --tb short",
 		"--ignore t --cov t --data t": "t checks.py --ignore t --cov t --data t", "--own t t/test_a.py": "t checks.py --own t t/test_a.py",
 	} {
 		f := &testFlags{}
 		if got, rest, err := f.defaultPaths(a, strings.Fields(args)); strings.Join(append(got, rest...), " ") != want || (exitCode(err) == exitUsage) != (want == "") || f.framework != "pytest" {
 			t.Errorf("%s: %q, %v", args, got, err)
+		}
+		named := want == "" || strings.HasPrefix(args, "-xq") || strings.HasPrefix(want, "t --")
+		if slices.Contains(f.env, "MESH_TEST_NO_PATH=1") == named {
+			t.Errorf("%s: workers get %q", args, f.env)
 		}
 	}
 	p := must.Get(new(testFlags).plan([]string{"."}, nil))(t)

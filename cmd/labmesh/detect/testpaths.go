@@ -36,6 +36,9 @@ func TestPaths(file string, overrides []string, modules bool) (paths []string) {
 	return paths
 }
 
+// SetsUpPytest reports whether a directory has a configuration of pytest.
+func SetsUpPytest(dir string) bool { return configIn(dir) != "" }
+
 // Shadowed is the configuration of pytest in this directory, where pytest would take one further down when it is given these paths; else "".
 func Shadowed(paths []string) string {
 	if own := configIn("."); own != (&Suite{Root: ".", Paths: paths}).configFile() {

@@ -266,7 +266,7 @@ def enter() -> None:
     os.environ.pop("MESH_TEST_GIVE_WAY", None)  # it is for the worker
     os.makedirs(start, exist_ok=True)
     os.chdir(start)
-    os.environ["PWD"] = start
+    os.environ["PWD"], os.environ["_"] = start, sys.executable  # as a shell has them
     sys.path[:0 if getattr(sys.flags, "safe_path", False) else 1] = [start]  # in place of the directory of this program
     if start != here:
         sys.path.append(unlisted(here))

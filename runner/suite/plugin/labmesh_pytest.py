@@ -27,9 +27,10 @@ from labmesh_capture import CAPTURE_MAX, bound_capture, name_capture
 from labmesh_exit import leave, note_threads
 from labmesh_order import Order, tear_down
 from labmesh_reports import final, judge, properties, reason, sections, subtest
-from labmesh_seat import seated
+from labmesh_seat import Seat, leave_unspread
 from labmesh_shared import excuses, fixture_line, shared_by, stints, takes_down
 from labmesh_status import Status
+from labmesh_typed import Typed
 
 sys.path.remove(HERE)
 
@@ -367,7 +368,32 @@ class Plugin:
             print("labmesh: this failure could not be printed: %r" % e, file=sys.__stderr__)
 
 
-def hooks(pytest, plugin, needs, cover, machine):
+def beginning(pytest: "ModuleType", typed: Typed, seat: Seat) -> object:
+    """Hooks by which a conftest.py finds pytest started as at home."""
+
+    class Beginning:
+        @pytest.hookimpl(hookwrapper=True)
+        def pytest_load_initial_conftests(self, early_config: "Config") -> "Iterator[None]":
+            typed.as_invoked(early_config)
+            seat.take(getattr(early_config.known_args_namespace, "numprocesses", None))
+            yield
+
+        @pytest.hookimpl(hookwrapper=True)
+        def pytest_cmdline_main(self, config: "Config") -> "Iterator[None]":
+            typed.as_parsed(config)
+            leave_unspread(config)
+            yield
+
+        @pytest.hookimpl(trylast=True)  # after that of a conftest.py, before that of pytest-xdist
+        def pytest_configure(self, config: "Config") -> None:
+            if getattr(config.option, "tx", None) and not seat.worker:
+                seat.take(len(config.option.tx))
+            leave_unspread(config)
+
+    return Beginning()
+
+
+def hooks(pytest, plugin, seat, needs, cover, machine):
     """Hooks whose options need pytest itself."""
 
     class Wrapped:
@@ -382,9 +408,6 @@ def hooks(pytest, plugin, needs, cover, machine):
 
         @pytest.hookimpl(hookwrapper=True)
         def pytest_cmdline_main(self, config):
-            for name, value in (("numprocesses", None), ("dist", "no"), ("tx", []), ("distload", False), ("looponfail", False)):
-                if hasattr(config.option, name):  # of xdist: the mesh spreads tests
-                    setattr(config.option, name, value)
             if not os.path.abspath(getattr(config.option, "basetemp", None) or ".").startswith(plugin.helpers.here):
                 config.option.basetemp = None  # pytest would clear it while other interpreters use it
             if hasattr(config.option, "color") and not any(arg.startswith("--color") for arg in plugin.plan.get("args", [])):
@@ -448,11 +471,14 @@ def hooks(pytest, plugin, needs, cover, machine):
 
         @pytest.hookimpl(hookwrapper=True)
         def pytest_fixture_setup(self, fixturedef: "FixtureDef", request: "FixtureRequest") -> "Iterator[None]":
-            if fixturedef.scope == "function" or request.node is plugin.item:  # as with the scope of a class, outside of any
-                yield
-            else:
-                with seated(fixturedef.argname, request.config, plugin.plan.get("repository", "")):
+            if fixturedef.scope != "function" and request.node is not plugin.item:  # else as with the scope of a class, outside of any
+                with seat.shown(fixturedef.argname, request.config):
                     yield from plugin.timed(fixturedef, request)
+            elif seat.worker:
+                with seat.shown(fixturedef.argname, request.config):
+                    yield
+            else:
+                yield
 
         @pytest.hookimpl(hookwrapper=True)
         def pytest_runtest_makereport(self, item, call):
@@ -562,12 +588,6 @@ def arguments(plan: dict, helpers: "ModuleType") -> "list[str]":
     return [moved(arg) for arg in plan.get("args", [])]
 
 
-def as_typed(paths: "list[str]", given: "list[str]") -> "list[str]":
-    """The command line without the options of labmesh: code under test may parse it. For all tests here people type no path."""
-    script = os.path.join(os.path.dirname(sys.executable), "pytest")
-    return [script if os.path.exists(script) else "pytest"] + ([] if paths == ["."] else paths) + given
-
-
 def configuration(args: "list[str]", paths: "list[str]", here: str) -> "list[str]":
     """Keeps pytest from taking a root, or a configuration, above what was sent: that is the worker's."""
     if any(arg.startswith(("-c", "--config-file")) for arg in args):
@@ -641,8 +661,9 @@ def main():
     code, failed_by, part, watch = 0, "", False, Stopwatch(helpers.clock)
     if paths:
         plugin = Plugin(pytest, helpers, plan, events, watch, Chance(plan.get("hash_seed", "")), Claims)
-        own, sys.argv[:] = sys.argv[:], as_typed(paths, given)
-        plugins = [plugin, plugin.chance, hooks(pytest, plugin, needs, cover, machine), Listing(), Restarts(own, args)]
+        own, typed, seat = sys.argv[:], Typed(paths, given), Seat(plan.get("repository", ""))
+        typed.as_process()
+        plugins = [plugin, plugin.chance, seat, beginning(pytest, typed, seat), hooks(pytest, plugin, seat, needs, cover, machine), Listing(), Restarts(own, args)]
         try:
             code = int(pytest.main(args, plugins=plugins))
         except Exception as e:  # as for a file that is found open at the end, under -W error: its traceback is too long to be kept

@@ -1,5 +1,7 @@
-"""Tells apart the interpreters of a project on one machine, for fixtures that give each worker of pytest-xdist a database of its own."""
+"""Tells apart the interpreters of a project on one machine, for suites that give each worker of pytest-xdist a database of its own."""
 import errno
+import os
+import sys
 import zlib
 from contextlib import contextmanager
 from functools import lru_cache
@@ -12,6 +14,8 @@ if TYPE_CHECKING:
 
 ASKING = ("worker_id", "django_db_modify_db_settings_xdist_suffix")  # fixtures of pytest-xdist and pytest-django
 SEATS_MAX = 1024
+VARIABLES = {"WORKER": "workerid", "WORKER_COUNT": "workercount", "TESTRUNUID": "testrunuid"}
+PROCESSES = "MESH_TEST_XDIST"  # the -n of the command line, which a pytest without xdist would refuse
 
 
 @lru_cache(maxsize=None)  # cache needs Python 3.9
@@ -36,15 +40,54 @@ def seat(project: str) -> int:
     return 0
 
 
-@contextmanager
-def seated(fixture: str, config: "Config", project: str) -> "Iterator[None]":
-    """Is around the set-up of a fixture. To those that ask, the first interpreter is pytest alone, and the others are gw1, gw2 and so on.
-    Nobody else is to see that: plugins would wait for the controller of pytest-xdist."""
-    number = seat(project) if fixture in ASKING and not hasattr(config, "workerinput") else 0
-    if number:
-        vars(config)["workerinput"] = {"workerid": "gw%d" % number}
-    try:
-        yield
-    finally:
-        if number:
-            del vars(config)["workerinput"]
+def leave_unspread(config: "Config") -> None:
+    """Keeps pytest-xdist from starting processes: the mesh spreads tests."""
+    off: dict[str, object] = {"numprocesses": None, "dist": "no", "tx": [], "distload": False, "looponfail": False}
+    for name, value in off.items():
+        if hasattr(config.option, name):
+            setattr(config.option, name, value)
+
+
+def feeds_workers(config: "Config") -> bool:
+    """Whether a conftest.py puts something of its own into the workerinput, where there is a controller."""
+    hook = getattr(config.hook, "pytest_configure_node", None)
+    return hook is not None and any(one.plugin_name.endswith("conftest.py") for one in hook.get_hookimpls())
+
+
+class Seat:
+    """What tests see of pytest-xdist. Where it is asked for, each interpreter is one of its workers: gw0, gw1 and so on.
+    Else the first is pytest alone, and only fixtures that ask hear of the others."""
+
+    def __init__(self, project: str) -> None:
+        self.project = project
+        self.worker: dict[str, object] = {}  # the workerinput, where it is one
+
+    def take(self, processes: object) -> None:
+        """Takes in what the suite has for -n. Where that is known then, it is before a conftest.py is imported: most name their database there."""
+        asked = str(os.environ.get(PROCESSES) or processes or 0)
+        count = int(asked) if asked.lstrip("-").isdigit() else os.cpu_count() or 1
+        if count > 0:
+            number, run = seat(self.project), os.urandom(16).hex()  # not one for all: a later interpreter may have this number
+            self.worker = {"workerid": "gw%d" % number, "workercount": max(count, number + 1), "testrunuid": run, "mainargv": sys.argv[:]}
+            os.environ.update({"PYTEST_XDIST_" + name: str(self.worker[key]) for name, key in VARIABLES.items()})
+
+    def pytest_collection(self) -> None:
+        if self.worker:
+            sys.argv[:] = ["-c"]  # until now a conftest.py has done what it does in the controller, which has the command line
+
+    def _told(self, fixture: str, config: "Config") -> "dict[str, object]":
+        if fixture not in ASKING:
+            return self.worker if self.worker and not feeds_workers(config) else {}
+        return self.worker or ({"workerid": "gw%d" % seat(self.project)} if seat(self.project) else {})
+
+    @contextmanager
+    def shown(self, fixture: str, config: "Config") -> "Iterator[None]":
+        """Is around the set-up of a fixture. Nobody else is to see the workerinput: plugins would wait for the controller."""
+        told = not hasattr(config, "workerinput") and self._told(fixture, config)
+        if told:
+            vars(config)["workerinput"] = told
+        try:
+            yield
+        finally:
+            if told:
+                del vars(config)["workerinput"]
