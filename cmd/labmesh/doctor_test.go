@@ -105,6 +105,9 @@ func TestDoctorLooksAtTheMesh(t *testing.T) {
 		"/api/workers/w2":    api.Worker{WorkerSummary: api.WorkerSummary{ID: "w2", Hostname: "two", Status: "offline", Reason: "silent"}},
 	}
 	n.override = func(w http.ResponseWriter, r *http.Request) bool {
+		if r.URL.Query().Has("brief") {
+			t.Errorf("%s: the report would lack the figures of the disk", r.URL)
+		}
 		answer(w, 200, replies[r.URL.Path])
 		return true
 	}
