@@ -351,7 +351,7 @@ func TestARootThatIsAPackageHasItsName(t *testing.T) {
 func TestFixturesSeeAllTestsOfTheSession(t *testing.T) {
 	t.Parallel()
 	needPytest(t)
-	tree := map[string]string{"conftest.py": "def pytest_collection_finish(session): assert len(session.items) == 3\n", "test_a.py": "def test_a(request): assert len(request.session.items) == 3\ndef test_b(): assert 0\ndef test_c(): pass\n"}
+	tree := map[string]string{"conftest.py": "def pytest_collection_finish(session): assert len(session.items) == 3\n", "test_a.py": "def test_a(request): assert len(request.session.items) == request.session.testscollected == 3\ndef test_b(): assert 0\ndef test_c(): pass\n"}
 	c := runChunk(t, tree, suite.Config{Framework: suite.Pytest, Paths: ids("."), Cases: ids("test_a.py::test_a test_a.py::test_c")})
 	if c.verdicts() != "test_a.py::test_a passed\ntest_a.py::test_c passed\n" || !c.outcome.OK {
 		t.Error(c.verdicts(), c.cases, c.outcome)

@@ -49,10 +49,12 @@ class Order:
         self.over = item
         self._watch.lap()
         if self._claims.next(self._mine, self._at + 1):
-            item.session.testscollected, self._changed = len(self._mine), True  # it prints how many of them are done
+            self._changed = True
+        item.session.testscollected = len(self._mine)  # it prints how many of them are done
         self._watch.skip()  # it may have waited
 
     def before_setup(self, item: "Item") -> None:
+        item.session.testscollected = len(self.all)  # a test may compare that with what a document claims
         if self._changed and not set(map(id, item.session._setupstate.stack)) <= set(map(id, item.listchain())):
             tear_down(item.session, item)
 
