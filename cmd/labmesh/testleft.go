@@ -17,6 +17,7 @@ const leftShown = 3
 // noteDifferences says what the tests will find otherwise than here: a suite could pass that fails here. Built went along though ignored.
 func (r *testRun) noteDifferences(built []string, uses detect.Uses) {
 	a, p := r.a, &r.p
+	r.noteUnspread(uses.Variables)
 	read := slices.DeleteFunc(uses.Variables, func(v detect.Use) bool { return !r.stays(v.Name) })
 	for _, v := range read[:min(len(read), missingShown)] {
 		a.note("labmesh: %s reads a variable: %s", printable(v.File), bringVariable(v.Name))

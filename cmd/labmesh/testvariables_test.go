@@ -58,3 +58,20 @@ func TestFilesOfPluginsAreSaidToStayOnTheWorkers(t *testing.T) {
 		}
 	}
 }
+
+func TestASuiteThatNamesItsDatabaseByXdistIsToldOfN(t *testing.T) {
+	for _, c := range []struct {
+		addopts, args string
+		said          bool
+	}{{"--no-header -k 'not-n1'", "", true}, {"-nauto", "", false}, {"-q --numprocesses=4", "", false}, {"", "-n 2", false}, {"", "-n0", false}} {
+		t.Chdir(tree(t, map[string]string{"pytest.ini": "[pytest]\naddopts = " + c.addopts, "test_a.py": "",
+			"conftest.py": "import os\nDB = 'test_' + os.environ.get('PYTEST_XDIST_WORKER', 'main')\n"}))
+		var notes strings.Builder
+		r := testRun{a: &app{err: &notes}, f: &testFlags{}}
+		r.p = must.Get(r.f.plan([]string{"."}, strings.Fields(c.args)))(t)
+		must.Do(t, takeArgs(r.a, r.f, &r.p))
+		if r.noteUnspread(r.p.Uses().Variables); strings.Contains(notes.String(), "conftest.py reads PYTEST_XDIST_WORKER") != c.said {
+			t.Errorf("with %q in addopts and %q: %q", c.addopts, c.args, &notes)
+		}
+	}
+}

@@ -16,12 +16,14 @@ type Settings struct {
 	Dist        string // how pytest-xdist shares out tests, as loadfile
 	JUnit       string // the file for its report, if that is below where it is started
 	Covers      bool   // pytest-cov measures
+	Spreads     bool   // it has -n for pytest-xdist
 }
 
 // Of each option the last counts.
 var (
 	stopOption     = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?(-[vqsl]*x[vqsl]*|--exitfirst|--maxfail[=\s"',]+\d+)(?:[\s"',\]]|$)`)
 	distOption     = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?--dist[=\s"',]+(\w+)`)
+	spreadOption   = regexp.MustCompile(`(^|[\s"',\[])(-[vqslx]*n|--numprocesses)[=\s"',]*(\d|auto|logical)`)
 	junitOption    = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?--junit-?xml[=\s"',]+([^\s"',\]$~]+)(?:[\s"',\]]|$)`)
 	warningsOption = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?--max-warnings[=\s"',]+(\d+)`)
 )
@@ -52,6 +54,7 @@ func (p *Suite) Settings(file string, overrides []string) (s Settings) {
 	}
 	s.MaxWarnings = cmp.Or(group(warningsOption, addopts), warnings)
 	s.Dist, s.Covers = group(distOption, addopts), strings.Contains(addopts, "--cov")
+	s.Spreads = spreadOption.MatchString(addopts)
 	if report := group(junitOption, addopts); filepath.IsLocal(report) { // tests that are to run elsewhere do not get to write everywhere here
 		s.JUnit = report
 	}
