@@ -151,23 +151,25 @@ def pytest_configure(config): config.spread = config.option.tx
 	c.want(t, "test_a.py::test_a", labmesh.TestPassed, "")
 }
 
-// TestFixturesFindTheWorkerInputOfXdist, unless they may want more of it, which only a controller has.
-func TestFixturesFindTheWorkerInputOfXdist(t *testing.T) {
+// TestTestsFindTheWorkerInputOfXdist, and their fixtures, unless they may want more of it, which only a controller has.
+func TestTestsFindTheWorkerInputOfXdist(t *testing.T) {
 	t.Parallel()
 	needPytest(t)
 	for hook, finds := range map[string]string{"": "True", "@pytest.hookimpl(optionalhook=True)\ndef pytest_configure_node(node): pass\n": "False"} {
 		b := newBed(t)
-		a := b.attempt(t, map[string]string{"conftest.py": "import pytest\n" + hook, "test_a.py": `import os, pytest
-@pytest.fixture(scope="module")
-def shared(request): return getattr(request.config, "workerinput", {}).get("workerid")
-@pytest.fixture
-def own(request): return getattr(request.config, "workerinput", {}).get("workerid")
-def test_a(shared, own, request):
-    assert shared == own and (own == os.environ["PYTEST_XDIST_WORKER"]) is ` + finds + ` and not hasattr(request.config, "workerinput")
+		conf := "import pytest\ndef pytest_sessionfinish(session): assert not hasattr(session.config, 'workerinput')\n" + hook
+		a := b.attempt(t, map[string]string{"conftest.py": conf, "test_a.py": `import os, pytest
+def look(request): assert (getattr(request.config, "workerinput", {}).get("workerid") == os.environ["PYTEST_XDIST_WORKER"]) is ` + finds + `
+@pytest.fixture(scope="session")
+def shared(request):
+    yield look(request)
+    look(request)
+def test_a(shared, request): look(request)
 `}, suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_a")})
 		a.Task.Spec.Env = map[string]string{"MESH_TEST_XDIST": "auto"}
-		got := b.run(t, a)
-		got.want(t, "test_a.py::test_a", labmesh.TestPassed, "")
+		if got := b.run(t, a); got.verdicts() != "test_a.py::test_a passed\n" || !got.outcome.OK {
+			t.Errorf("with %q: %+v", hook, got.cases)
+		}
 	}
 }
 

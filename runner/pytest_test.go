@@ -403,7 +403,7 @@ func TestPytestIsNotSpreadOverProcessesHere(t *testing.T) {
 	if osexec.Command("/usr/bin/python3", "-c", "import pytest, xdist").Run() != nil {
 		t.Skip("no pytest-xdist: apt-get install python3-pytest-xdist")
 	}
-	c := runChunk(t, map[string]string{"test_a.py": "def test_a(request): assert not hasattr(request.config, 'workerinput')\ndef test_b(): pass\n", "pytest.ini": "[pytest]\naddopts = -n 2\n"},
+	c := runChunk(t, map[string]string{"test_a.py": "def test_a(request): assert not hasattr(request.config, 'workeroutput')\ndef test_b(): pass\n", "pytest.ini": "[pytest]\naddopts = -n 2\n"},
 		suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_a test_a.py::test_b")})
 	if c.verdicts() != "test_a.py::test_a passed\ntest_a.py::test_b passed\n" {
 		t.Error(c.verdicts(), c.cases)

@@ -200,3 +200,14 @@ def test_hangs(): print("waiting for", os.environ["KEY"], "." * 780); time.sleep
 		}
 	}
 }
+
+func TestPytestThatIsStartedAgainHasItsArgumentsOnce(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	c := runChunk(t, map[string]string{"test_a.py": "def test_a(pytestconfig): assert pytestconfig.invocation_params.args == ('.', '-s')\n", "conftest.py": `import os, sys
+def pytest_configure(config):
+    if "AGAIN" not in os.environ:
+        os.execve(sys.executable, [sys.executable, "-m", "pytest", *config.invocation_params.args], dict(os.environ, AGAIN="1"))
+`}, suite.Config{Framework: suite.Pytest, Paths: ids("."), Args: ids("-s"), Cases: ids("test_a.py::test_a")})
+	c.want(t, "test_a.py::test_a", labmesh.TestPassed, "")
+}

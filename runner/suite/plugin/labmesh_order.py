@@ -18,6 +18,7 @@ class Order:
         self.shown: list[Item] = []  # as tests and fixtures see them
         self.over: Item | None = None  # the newest test after which it was looked what is next
         self._mine: list[Item] = []
+        self._count = 0  # of them, once a test has begun: pytest prints how many are done
         self._at = 0  # the place of the test at hand among them
         self._planned: Item | None = None  # what followed it when it began
         self._apart = False  # a plugin has all torn down after each test
@@ -49,11 +50,12 @@ class Order:
         self.over = item
         self._watch.lap()
         if self._claims.next(self._mine, self._at + 1):
-            self._changed = True
-        item.session.testscollected = len(self._mine)  # it prints how many of them are done
+            self._count, self._changed = len(self._mine), True
+        item.session.testscollected = self._count or item.session.testscollected
         self._watch.skip()  # it may have waited
 
     def before_setup(self, item: "Item") -> None:
+        self._count = self._count or item.session.testscollected
         item.session.testscollected = len(self.all)  # a test may compare that with what a document claims
         if self._changed and not set(map(id, item.session._setupstate.stack)) <= set(map(id, item.listchain())):
             tear_down(item.session, item)

@@ -27,7 +27,7 @@ from labmesh_capture import CAPTURE_MAX, bound_capture, name_capture
 from labmesh_exit import leave, note_threads
 from labmesh_order import Order, tear_down
 from labmesh_reports import final, judge, properties, reason, sections, subtest
-from labmesh_seat import Seat, leave_unspread
+from labmesh_seat import Seat, feeds_workers, leave_unspread, shown
 from labmesh_shared import excuses, fixture_line, shared_by, stints, takes_down
 from labmesh_status import Status
 from labmesh_typed import Typed
@@ -371,6 +371,14 @@ class Plugin:
 def beginning(pytest: "ModuleType", typed: Typed, seat: Seat) -> object:
     """Hooks by which a conftest.py finds pytest started as at home."""
 
+    class InWorker:
+        @pytest.hookimpl(hookwrapper=True, trylast=True)
+        def pytest_runtest_setup(self, item: "Item") -> "Iterator[None]":
+            with shown(seat.worker, item.config):
+                yield
+
+        pytest_runtest_call = pytest_runtest_teardown = pytest_runtest_setup
+
     class Beginning:
         @pytest.hookimpl(hookwrapper=True)
         def pytest_load_initial_conftests(self, early_config: "Config") -> "Iterator[None]":
@@ -388,6 +396,8 @@ def beginning(pytest: "ModuleType", typed: Typed, seat: Seat) -> object:
         def pytest_configure(self, config: "Config") -> None:
             if getattr(config.option, "tx", None) and not seat.worker:
                 seat.take(len(config.option.tx))
+            if seat.worker and not feeds_workers(config):
+                config.pluginmanager.register(InWorker())
             leave_unspread(config)
 
     return Beginning()
@@ -471,14 +481,11 @@ def hooks(pytest, plugin, seat, needs, cover, machine):
 
         @pytest.hookimpl(hookwrapper=True)
         def pytest_fixture_setup(self, fixturedef: "FixtureDef", request: "FixtureRequest") -> "Iterator[None]":
-            if fixturedef.scope != "function" and request.node is not plugin.item:  # else as with the scope of a class, outside of any
-                with seat.shown(fixturedef.argname, request.config):
-                    yield from plugin.timed(fixturedef, request)
-            elif seat.worker:
-                with seat.shown(fixturedef.argname, request.config):
-                    yield
-            else:
+            if fixturedef.scope == "function" or request.node is plugin.item:  # as with the scope of a class, outside of any
                 yield
+            else:
+                with shown(seat.told(fixturedef.argname), request.config):
+                    yield from plugin.timed(fixturedef, request)
 
         @pytest.hookimpl(hookwrapper=True)
         def pytest_runtest_makereport(self, item, call):
@@ -663,7 +670,7 @@ def main():
         plugin = Plugin(pytest, helpers, plan, events, watch, Chance(plan.get("hash_seed", "")), Claims)
         own, typed, seat = sys.argv[:], Typed(paths, given), Seat(plan.get("repository", ""))
         typed.as_process()
-        plugins = [plugin, plugin.chance, seat, beginning(pytest, typed, seat), hooks(pytest, plugin, seat, needs, cover, machine), Listing(), Restarts(own, args)]
+        plugins = [plugin, plugin.chance, seat, beginning(pytest, typed, seat), hooks(pytest, plugin, seat, needs, cover, machine), Listing(), Restarts(own, typed.args)]
         try:
             code = int(pytest.main(args, plugins=plugins))
         except Exception as e:  # as for a file that is found open at the end, under -W error: its traceback is too long to be kept

@@ -75,19 +75,21 @@ class Seat:
         if self.worker:
             sys.argv[:] = ["-c"]  # until now a conftest.py has done what it does in the controller, which has the command line
 
-    def _told(self, fixture: str, config: "Config") -> "dict[str, object]":
+    def told(self, fixture: str) -> "dict[str, object]":
+        """The workerinput for the set-up of a fixture."""
         if fixture not in ASKING:
-            return self.worker if self.worker and not feeds_workers(config) else {}
+            return {}
         return self.worker or ({"workerid": "gw%d" % seat(self.project)} if seat(self.project) else {})
 
-    @contextmanager
-    def shown(self, fixture: str, config: "Config") -> "Iterator[None]":
-        """Is around the set-up of a fixture. Nobody else is to see the workerinput: plugins would wait for the controller."""
-        told = not hasattr(config, "workerinput") and self._told(fixture, config)
-        if told:
-            vars(config)["workerinput"] = told
-        try:
-            yield
-        finally:
-            if told:
-                del vars(config)["workerinput"]
+
+@contextmanager
+def shown(workerinput: "dict[str, object]", config: "Config") -> "Iterator[None]":
+    """Is around tests or their fixtures. Nobody else is to see a workerinput: plugins would wait for the controller."""
+    shows = workerinput and not hasattr(config, "workerinput")
+    if shows:
+        vars(config)["workerinput"] = workerinput
+    try:
+        yield
+    finally:
+        if shows:
+            del vars(config)["workerinput"]

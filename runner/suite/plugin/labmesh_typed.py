@@ -15,23 +15,25 @@ class Typed:
     def __init__(self, paths: "list[str]", given: "list[str]") -> None:
         self.bare, self.all = bool(os.environ.get(NO_PATH)), paths == ["."]
         self.paths, self.given = paths, given
+        self.args = ([] if self.bare else paths) + given
 
     def as_process(self) -> None:
         """Sets what a shell and Python do. Code under test may parse sys.argv, and for all tests here people type no path."""
         script = os.path.join(os.path.dirname(sys.executable), "pytest")
-        sys.argv[:] = [script if os.path.exists(script) else "pytest"] + ([] if self.bare or self.all else self.paths) + self.given
+        sys.argv[:] = [script if os.path.exists(script) else "pytest"] + (self.given if self.all else self.args)
         os.environ["_"] = sys.argv[0]
 
     def as_invoked(self, config: "Config") -> None:
         """Is called before any conftest.py is imported."""
         params = config.invocation_params
-        config.invocation_params = type(params)(args=([] if self.bare else self.paths) + self.given, plugins=None, dir=params.dir)
+        config.invocation_params = type(params)(args=self.args, plugins=None, dir=params.dir)
 
     def as_parsed(self, config: "Config") -> None:
         """Is called when pytest knows what to collect."""
         if not self.bare or config.option.file_or_dir != self.paths:
             return
         config.option.file_or_dir = []
-        if hasattr(config, "ArgsSource"):  # from pytest 7.2 on; the second has had two spellings
-            _, directory, testpaths = config.ArgsSource
-            config.args_source = directory if self.all and not config.getini("testpaths") else testpaths
+        if hasattr(config, "ArgsSource"):  # from pytest 7.2 on, which has a typing error in a name
+            sources = config.ArgsSource
+            directory = getattr(sources, "INVOCATION_DIR", None) or sources.INCOVATION_DIR
+            config.args_source = directory if self.all and not config.getini("testpaths") else sources.TESTPATHS
