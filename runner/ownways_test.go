@@ -134,6 +134,25 @@ def pytest_configure(config):
 	}
 }
 
+// TestACheckOfAWholeRunIsNotMadeAfterAPart, where it goes by whether a path was typed.
+func TestACheckOfAWholeRunIsNotMadeAfterAPart(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	for cases, passes := range map[string]bool{"test_a.py::test_a": true, "test_a.py::test_a test_a.py::test_b": false} {
+		b := newBed(t)
+		a := b.attempt(t, map[string]string{"test_a.py": "def test_a(): pass\ndef test_b(): pass\n", "conftest.py": `
+def pytest_sessionfinish(session):
+    config = session.config
+    if not (config.option.file_or_dir and config.invocation_params.args and config.args_source.name == "ARGS"):
+        session.exitstatus = 1
+`}, suite.Config{Framework: suite.Pytest, Paths: ids("."), Cases: ids(cases)})
+		a.Task.Spec.Env = map[string]string{"MESH_TEST_NO_PATH": "1"}
+		if got := b.run(t, a); got.outcome.OK != passes {
+			t.Errorf("%s: %+v", cases, got.cases)
+		}
+	}
+}
+
 // TestAConftestCannotSpreadTestsAgain: each process of pytest-xdist would run tests that other interpreters have.
 func TestAConftestCannotSpreadTestsAgain(t *testing.T) {
 	t.Parallel()

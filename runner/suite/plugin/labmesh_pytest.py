@@ -403,7 +403,7 @@ def beginning(pytest: "ModuleType", typed: Typed, seat: Seat) -> object:
     return Beginning()
 
 
-def hooks(pytest, plugin, seat, needs, cover, machine):
+def hooks(pytest, plugin, typed, seat, needs, cover, machine):
     """Hooks whose options need pytest itself."""
 
     class Wrapped:
@@ -443,6 +443,7 @@ def hooks(pytest, plugin, seat, needs, cover, machine):
             looped = yield
             if len(session.items) < len(plugin.order.all):
                 spare_snapshots(session.config, plugin.events)
+                typed.as_part(session.config)
                 plugin.status.of_part = None if looped.excinfo else int(session.testsfailed > 0)
             # pytest-cov is about to report. Until now a conftest.py may have changed what it is asked for.
             coverage = session.config.pluginmanager.get_plugin("_cov")
@@ -670,7 +671,8 @@ def main():
         plugin = Plugin(pytest, helpers, plan, events, watch, Chance(plan.get("hash_seed", "")), Claims)
         own, typed, seat = sys.argv[:], Typed(paths, given), Seat(plan.get("repository", ""))
         typed.as_process()
-        plugins = [plugin, plugin.chance, seat, beginning(pytest, typed, seat), hooks(pytest, plugin, seat, needs, cover, machine), Listing(), Restarts(own, typed.args)]
+        plugins = [plugin, plugin.chance, seat, beginning(pytest, typed, seat), hooks(pytest, plugin, typed, seat, needs, cover, machine),
+                   Listing(), Restarts(own, typed.args)]
         try:
             code = int(pytest.main(args, plugins=plugins))
         except Exception as e:  # as for a file that is found open at the end, under -W error: its traceback is too long to be kept

@@ -37,3 +37,12 @@ class Typed:
             sources = config.ArgsSource
             directory = getattr(sources, "INVOCATION_DIR", None) or sources.INCOVATION_DIR
             config.args_source = directory if self.all and not config.getini("testpaths") else sources.TESTPATHS
+
+    def as_part(self, config: "Config") -> None:
+        """Is called after some of the tests have run. What is checked at the end of a whole run alone would fail for want of the others."""
+        if not self.bare:
+            return
+        self.args, config.option.file_or_dir = self.paths + self.given, config.option.file_or_dir or self.paths
+        self.as_invoked(config)
+        if hasattr(config, "ArgsSource"):
+            config.args_source = config.ArgsSource.ARGS
