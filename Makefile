@@ -127,7 +127,7 @@ fuzz: ## every fuzz target, each for FUZZTIME (30s)
 	@scripts/each-fuzz $(FUZZTIME)
 
 bench: ## the benchmarks, but for those of make chaos and make bench-browser; BENCH=regexp chooses, BENCHTIME says how long
-	@scripts/needs bench
+	@scripts/needs
 	$(GO) test -run '^$$' -bench '$(BENCH)' -benchtime $(BENCHTIME) -benchmem -p 1 -timeout 30m \
 		$$(grep -rl --include='*_test.go' '^func Benchmark' . | xargs -n1 dirname | sort -u | grep -vx -e ./chaos -e ./web/browser)
 

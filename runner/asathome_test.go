@@ -2,7 +2,6 @@ package runner_test
 
 import (
 	"os"
-	osexec "os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -38,10 +37,7 @@ def test_needs_it(): pass
 // TestWhatATestDependsOnRunsBeforeIt, whoever else runs that too: else pytest-dependency skips the test.
 func TestWhatATestDependsOnRunsBeforeIt(t *testing.T) {
 	t.Parallel()
-	needPytest(t)
-	if osexec.Command("python3", "-c", "import pytest_dependency").Run() != nil {
-		t.Skip("pytest-dependency is not installed")
-	}
+	needPlugin(t, "pytest_dependency")
 	b := newBed(t)
 	tree := map[string]string{"test_a.py": depending, "test_b.py": "import pytest\n@pytest.mark.dependency(depends=['test_a.py::test_first'], scope='session')\ndef test_across(): assert 0\n"}
 	for cases, want := range map[string]string{

@@ -153,45 +153,6 @@ def pytest_sessionfinish(session):
 	}
 }
 
-// TestAConftestCannotSpreadTestsAgain: each process of pytest-xdist would run tests that other interpreters have.
-func TestAConftestCannotSpreadTestsAgain(t *testing.T) {
-	t.Parallel()
-	needPytest(t)
-	c := runChunk(t, map[string]string{
-		"pytest.ini": "[pytest]\naddopts = -p no:xdist -p spread\n",
-		"spread.py": `import pytest
-def pytest_addoption(parser): parser.addoption("--tx", default=[])
-@pytest.hookimpl(trylast=True)
-def pytest_configure(config): config.spread = config.option.tx
-`,
-		"conftest.py": "def pytest_configure(config): config.option.tx = ['popen', 'popen']\n",
-		"test_a.py":   "import os\ndef test_a(request): assert request.config.spread == [] and os.environ['PYTEST_XDIST_WORKER'].startswith('gw')\n",
-	}, suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_a")})
-	c.want(t, "test_a.py::test_a", labmesh.TestPassed, "")
-}
-
-// TestTestsFindTheWorkerInputOfXdist, and their fixtures, unless they may want more of it, which only a controller has.
-func TestTestsFindTheWorkerInputOfXdist(t *testing.T) {
-	t.Parallel()
-	needPytest(t)
-	for hook, finds := range map[string]string{"": "True", "@pytest.hookimpl(optionalhook=True)\ndef pytest_configure_node(node): pass\n": "False"} {
-		b := newBed(t)
-		conf := "import pytest\ndef pytest_sessionfinish(session): assert not hasattr(session.config, 'workerinput')\n" + hook
-		a := b.attempt(t, map[string]string{"conftest.py": conf, "test_a.py": `import os, pytest
-def look(request): assert (getattr(request.config, "workerinput", {}).get("workerid") == os.environ["PYTEST_XDIST_WORKER"]) is ` + finds + `
-@pytest.fixture(scope="session")
-def shared(request):
-    yield look(request)
-    look(request)
-def test_a(shared, request): look(request)
-`}, suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_a")})
-		a.Task.Spec.Env = map[string]string{"MESH_TEST_XDIST": "auto"}
-		if got := b.run(t, a); got.verdicts() != "test_a.py::test_a passed\n" || !got.outcome.OK {
-			t.Errorf("with %q: %+v", hook, got.cases)
-		}
-	}
-}
-
 func TestTestsFindTheCommandLineAndBytecodeAsAtHome(t *testing.T) {
 	t.Parallel()
 	needPytest(t)

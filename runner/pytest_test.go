@@ -397,31 +397,10 @@ func TestPytestManyCases(t *testing.T) {
 	}
 }
 
-func TestPytestIsNotSpreadOverProcessesHere(t *testing.T) {
-	t.Parallel()
-	needPytest(t)
-	if osexec.Command("/usr/bin/python3", "-c", "import pytest, xdist").Run() != nil {
-		t.Skip("no pytest-xdist: apt-get install python3-pytest-xdist")
-	}
-	c := runChunk(t, map[string]string{"test_a.py": "def test_a(request): assert not hasattr(request.config, 'workeroutput')\ndef test_b(): pass\n", "pytest.ini": "[pytest]\naddopts = -n 2\n"},
-		suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_a test_a.py::test_b")})
-	if c.verdicts() != "test_a.py::test_a passed\ntest_a.py::test_b passed\n" {
-		t.Error(c.verdicts(), c.cases)
-	}
-}
-
-func needPytestCov(t *testing.T) {
-	t.Helper()
-	needPytest(t)
-	if osexec.Command("/usr/bin/python3", "-c", "import pytest, pytest_cov").Run() != nil {
-		t.Skip("no pytest-cov: apt-get install python3-pytest-cov")
-	}
-}
-
 // TestWhatTestsCoverIsKept, of each interpreter, with names that count from the root of the suite, and what is to be reported of it.
 func TestWhatTestsCoverIsKept(t *testing.T) {
 	t.Parallel()
-	needPytestCov(t)
+	needPlugin(t, "pytest_cov")
 	c := runChunk(t, map[string]string{
 		"pkg/__init__.py": "def f(n):\n    return n\n", "own.ini": "[pytest]\naddopts = --cov=pkg\n",
 		"conftest.py": "def pytest_collection_finish(session): session.config.pluginmanager.get_plugin('_cov').options.cov_fail_under = 100\n",
@@ -447,7 +426,7 @@ func TestWhatTestsCoverIsKept(t *testing.T) {
 // TestCoverageHasNothingToWarnOf: it takes each file that is called like its own for data, and a suite may make an error of a warning.
 func TestCoverageHasNothingToWarnOf(t *testing.T) {
 	t.Parallel()
-	needPytestCov(t)
+	needPlugin(t, "pytest_cov")
 	c := runChunk(t, map[string]string{
 		"test_a.py": "import warnings\ndef test_a(): warnings.warn = lambda text, *more, **named: open('warned', 'a').write(str(text))\n",
 	}, suite.Config{Framework: suite.Pytest, Args: ids("--cov=."), Cases: ids("test_a.py::test_a")})

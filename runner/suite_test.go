@@ -172,6 +172,15 @@ func needPytest(t *testing.T) {
 	}
 }
 
+// needPlugin skips a test unless the pytest of the system has the plugin with this module.
+func needPlugin(t *testing.T, module string) {
+	t.Helper()
+	needPytest(t)
+	if osexec.CommandContext(t.Context(), "/usr/bin/python3", "-c", "import pytest, "+module).Run() != nil {
+		t.Skipf("/usr/bin/python3 has no %s: make needs", module)
+	}
+}
+
 func needProgram(t *testing.T, name string) {
 	t.Helper()
 	if _, err := osexec.LookPath(name); err != nil {

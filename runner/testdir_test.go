@@ -125,7 +125,7 @@ func TestASpawnedChildFindsTheModuleOfItsTest(t *testing.T) {
 // TestCoverageOfAllHasTheProjectAlone, and not the plugin that runs its tests, whatever the directories of the worker are called.
 func TestCoverageOfAllHasTheProjectAlone(t *testing.T) {
 	t.Parallel()
-	needPytestCov(t)
+	needPlugin(t, "pytest_cov")
 	for config, want := range map[string]string{"": "api/test_a.py\n", "relative_files = 1": "test_a.py\n", "  */attempt*/*": "api/test_a.py\n"} {
 		tree := map[string]string{"api/test_a.py": "def test_a(): pass\n", "api/.coveragerc": "[run]\nomit = /usr/*\n" + config}
 		c := runIn(t, "api", tree, suite.Config{Framework: suite.Pytest, Args: ids("--cov"), Cases: ids("api/test_a.py::test_a")})

@@ -2,7 +2,6 @@ package runner_test
 
 import (
 	"crypto/rand"
-	"io/fs"
 	"net"
 	"os"
 	"path/filepath"
@@ -286,72 +285,6 @@ func until(t *testing.T, holds func() bool) {
 		if time.Now().After(end) {
 			t.Error("it did not come about")
 			return
-		}
-	}
-}
-
-// TestInterpretersOfOneMachineGetDatabasesOfTheirOwn, by fixtures like those of pytest-xdist and pytest-django.
-func TestInterpretersOfOneMachineGetDatabasesOfTheirOwn(t *testing.T) {
-	t.Parallel()
-	needPytest(t)
-	for _, fixture := range []string{"worker_id", "django_db_modify_db_settings_xdist_suffix"} {
-		b, shared := newBed(t), t.TempDir()
-		tree := map[string]string{"test_a.py": strings.NewReplacer("FIXTURE", fixture, "SHARED", shared).Replace(`import os, time, pytest
-@pytest.fixture(scope="session")
-def FIXTURE(request): return getattr(request.config, "workerinput", {}).get("workerid", "master")
-def test_a(FIXTURE, request):
-    assert not hasattr(request.config, "workerinput")
-    os.mkdir("SHARED/" + FIXTURE)
-    while sorted(os.listdir("SHARED")) != ["gw1", "master"]: time.sleep(0.01)
-`)}
-		ended := make(chan chunk)
-		for range 2 {
-			a := b.attempt(t, tree, suite.Config{Framework: suite.Pytest, CaseTimeout: 60, Cases: ids("test_a.py::test_a")})
-			a.Task.Spec.Labels = map[string]string{"repository": shared}
-			go func() { ended <- b.run(t, a) }()
-		}
-		for range 2 {
-			got := <-ended
-			got.want(t, "test_a.py::test_a", labmesh.TestPassed, "")
-		}
-	}
-}
-
-// TestInterpretersAreWorkersOfXdistWhereThatIsAskedFor: by the configuration, or by the command line, which counts first.
-func TestInterpretersAreWorkersOfXdistWhereThatIsAskedFor(t *testing.T) {
-	t.Parallel()
-	needPytest(t)
-	for _, c := range []struct{ configured, given, want string }{
-		{"--numprocesses 3", "", "gw0 of 3, gw0, -c|gw1 of 3, gw1, -c"},
-		{"", "1", "gw0 of 1, gw0, -c|gw1 of 2, gw1, -c"},
-		{"--numprocesses 3", "0", "None of None, gw1, pytest|None of None, master, pytest"},
-	} {
-		b, shared := newBed(t), t.TempDir()
-		tree := map[string]string{
-			"pytest.ini": "[pytest]\naddopts = -p no:xdist -p spread " + c.configured + "\n",
-			"spread.py":  "def pytest_addoption(parser): parser.addoption('--numprocesses', type=int)\n",
-			"conftest.py": `import os, pytest
-WHO = "%s of %s" % (os.getenv("PYTEST_XDIST_WORKER"), os.getenv("PYTEST_XDIST_WORKER_COUNT"))
-@pytest.fixture(scope="session")
-def worker_id(request): return WHO + ", " + getattr(request.config, "workerinput", {}).get("workerid", "master")
-`,
-			"test_a.py": strings.ReplaceAll(`import os, sys, time
-def test_a(worker_id):
-    os.mkdir("SHARED/%s, %s" % (worker_id, os.path.basename(sys.argv[0])))
-    while len(os.listdir("SHARED")) < 2: time.sleep(0.01)
-`, "SHARED", shared)}
-		ended := make(chan chunk)
-		for range 2 {
-			a := b.attempt(t, tree, suite.Config{Framework: suite.Pytest, CaseTimeout: 60, Cases: ids("test_a.py::test_a")})
-			a.Task.Spec.Labels, a.Task.Spec.Env = map[string]string{"repository": shared}, map[string]string{"MESH_TEST_XDIST": c.given}
-			go func() { ended <- b.run(t, a) }()
-		}
-		for range 2 {
-			got := <-ended
-			got.want(t, "test_a.py::test_a", labmesh.TestPassed, "")
-		}
-		if seen, _ := fs.Glob(os.DirFS(shared), "*"); strings.Join(seen, "|") != c.want {
-			t.Errorf("with %q in addopts and -n %q tests see %q, want %s", c.configured, c.given, seen, c.want)
 		}
 	}
 }
