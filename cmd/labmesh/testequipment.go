@@ -9,8 +9,11 @@ import (
 	"strings"
 )
 
+// noTopModule has a module that a test lacks, and that is in no package.
+var noTopModule = regexp.MustCompile(`No module named '(\w+)'`)
+
 // failedFor has the module or program that a test lacks.
-var failedFor = regexp.MustCompile(`No module named '(\w+)'|"([\w.+-]+)": executable file not found|([\w.+-]+): command not found`)
+var failedFor = regexp.MustCompile(noTopModule.String() + `|"([\w.+-]+)": executable file not found|([\w.+-]+): command not found`)
 
 // skippedFor has it also in the usual words for skipping it.
 var skippedFor = regexp.MustCompile(`(?im)` + failedFor.String() + `|` +

@@ -58,7 +58,7 @@ func (h *hinter) of(message string) []string {
 		return nil
 	}
 	var all []string
-	for _, find := range []func(string) []string{h.library, h.unsent, h.module, h.ofMachine, h.ofPackage, h.database, portOfNode} {
+	for _, find := range []func(string) []string{h.installed, h.library, h.unsent, h.module, h.ofMachine, h.ofPackage, h.database, portOfNode} {
 		if all = find(message); len(all) > 0 {
 			break
 		}
@@ -146,6 +146,11 @@ func (h *hinter) library(message string) []string {
 	return []string{m[1] + " is in " + printable(dir) + ": " + flags}
 }
 
+// installed is a module that Python has here. A file of the project with its name is not what was missed.
+func (h *hinter) installed(message string) []string {
+	return h.has.lacked(noTopModule, junit.Reason(message))
+}
+
 // module is one of Python that is elsewhere in the project.
 func (h *hinter) module(message string) []string {
 	for _, m := range noModule.FindAllStringSubmatch(message, -1) {
@@ -155,7 +160,7 @@ func (h *hinter) module(message string) []string {
 			return []string{m[1] + " is in " + printable(dir) + ": " + h.ship.bring(dir)}
 		case len(h.sent) > 0 && !within(dir, h.sent):
 			return []string{m[1] + " is in " + printable(dir) + ", which was not sent: --bundle ."}
-		default:
+		case present(filepath.Join(h.ship.root, dir), "__init__") == "": // else it is a namesake, as app/celery.py
 			return []string{m[1] + " is in " + printable(dir) + ", where Python did not look there: --env PYTHONPATH=" + printable(shellWord(dir))}
 		}
 	}
@@ -215,7 +220,7 @@ func holds(root, module string) (found string) {
 			return nil
 		case looked > modulesLooked:
 			return filepath.SkipAll
-		case d.Name() == module && (d.IsDir() || strings.Contains(module, ".so")) || d.Name() == module+".py" && !d.IsDir():
+		case d.Name() == module && (strings.Contains(module, ".so") || hasPython(at)) || d.Name() == module+".py" && !d.IsDir():
 			if found = filepath.ToSlash(filepath.Dir(rel)); found == "." {
 				found = ""
 			}
@@ -226,6 +231,14 @@ func holds(root, module string) (found string) {
 		return nil
 	})
 	return found
+}
+
+// hasPython reports whether a directory has a module, or one of its directories has.
+func hasPython(dir string) bool {
+	return slices.ContainsFunc([]string{"*.py", "*.so", "*/*.py"}, func(pattern string) bool {
+		found, _ := fs.Glob(os.DirFS(dir), pattern) // the patterns are sound
+		return len(found) > 0
+	})
 }
 
 var (

@@ -39,6 +39,23 @@ func TestAModuleThatWasNotSentIsNotToBeLookedFor(t *testing.T) {
 	}
 }
 
+// TestANamesakeOfAModuleIsNoHint: to send it, or to have it searched, would hide the module that tests need.
+func TestANamesakeOfAModuleIsNoHint(t *testing.T) {
+	t.Parallel()
+	root := tree(t, map[string]string{
+		"app/__init__.py": "", "app/celery.py": "", "deploy/redis/redis.conf": "", "examples/flask/app.py": "", "torch/weights.pt": "", "lib/space/inner/a.py": "",
+	})
+	for module, want := range map[string]string{
+		"celery": "", "redis": "", "flask": "--requirements installs it on the workers", "torch": "--requirements installs it on the workers", "space": "--env PYTHONPATH=lib",
+	} {
+		h := hinter{ship: &shipping{root: root, leftOut: []string{"torch/"}}, here: root, has: equipment{modules: []string{tree(t, map[string]string{"torch.py": "", "flask/__init__.py": ""})}}}
+		got := strings.Join(h.of("ModuleNotFoundError: No module named '"+module+"'"), "|")
+		if !strings.HasSuffix(got, want) || (got == "") != (want == "") {
+			t.Errorf("%s: %q, want %q", module, got, want)
+		}
+	}
+}
+
 func TestAHintSaysThatTheNodeHasItsPort(t *testing.T) {
 	t.Parallel()
 	for message, want := range map[string]bool{
