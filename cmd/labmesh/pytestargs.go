@@ -156,6 +156,9 @@ func takeArgs(a *app, f *testFlags, p *testPlan) error {
 			keep = append(keep, w.given...)
 		}
 	}
+	if configured > 0 && f.maxFail == configured && !f.failFast {
+		a.note("labmesh: by the addopts of pytest the suite stops at %s; -- --maxfail=0 lets it go on", english.Plural(configured, "failure", "failures"))
+	}
 	if f.failFast = f.failFast || f.maxFail == 1; f.maxFail != 1 && f.maxFail+configured > 0 && max(f.retryFailed, f.retries) == 0 {
 		keep = append(keep, fmt.Sprintf("--maxfail=%d", f.maxFail)) // no part of the suite has more failures than all of it may
 	}

@@ -55,6 +55,11 @@ func TestArgumentsOfPytest(t *testing.T) {
 	if err := takeArgs(new(app), f, &p); err != nil || f.failFast || strings.Join(p.Args, " ") != "--maxfail=0" {
 		t.Errorf("--maxfail=0 against -x in the configuration: %q, %v, %v", p.Args, f.failFast, err)
 	}
+	var said strings.Builder
+	f, p = &testFlags{}, testPlan{Suite: detect.Suite{Framework: suiterun.Pytest, Root: sub}}
+	if err := takeArgs(&app{err: &said}, f, &p); err != nil || !f.failFast || !strings.Contains(said.String(), "stops at 1 failure; -- --maxfail=0") {
+		t.Errorf("-x in the configuration: %q, %v, %v", said.String(), f.failFast, err)
+	}
 	for given, says := range map[string]string{
 		"--pdb": "run that one test here", "--sw": "--fail-fast", "--maxfail=many": "a number", "--maxfail": "a value", "--fixtures": "pytest itself",
 		"--dist loadfiel": "loadfile, loadgroup", "-n many": "a number, auto, or logical", "--lfnf=some": "all or none", "--lf=0": "no value",
