@@ -15,6 +15,8 @@ var (
 
 	nodeCause = regexp.MustCompile(`(?s)\A\[?Error \[ERR_TEST_FAILURE\]: .*?\n  cause: (\w*(?:Error|Exception)\b.*)\n\}\z`)
 	ofNode    = regexp.MustCompile(`\n +at (?:async )?(?:.*\()?(?:node:[^\s)]+|<anonymous>|index \d+)\)?`) // a frame of its own
+	// goEvent is a line of go test -v that says which test runs, as gotestsum leaves it in.
+	goEvent = regexp.MustCompile(`(?m)^=== (RUN|PAUSE|CONT|NAME) +(Test|Example|Fuzz)\S*$\n?`)
 	// titled begins a text of Playwright: the place and the name of the test, and perhaps a rule.
 	titled = regexp.MustCompile(`\A(?:\[[^\n]*\] › )?\S+:\d+:\d+ › .*\n\n`)
 
@@ -22,9 +24,13 @@ var (
 	complains = regexp.MustCompile(`(?m)^.*(?:\S[:(]\d+\)?: (?:Failure$|FAILED:|(?:FATAL )?ERROR:)|\bFAIL(?:ED)?: \S|[Aa]ssertion .*failed|(?:Error|Exception|\berror|\bERROR|\bFATAL|\bwhat\(\)):).*$`)
 )
 
+// cppuBreak is a line break in a head of CppUTest.
+const cppuBreak = "{newline}"
+
 // message is the head and the text of a failure as one, with nothing said twice.
 func message(head, text string) string {
-	head = strings.TrimSpace(head)
+	head = strings.TrimSpace(goEvent.ReplaceAllString(strings.ReplaceAll(head, cppuBreak, "\n"), ""))
+	text = strings.TrimSpace(goEvent.ReplaceAllString(text, ""))
 	if m := nodeCause.FindStringSubmatch(text); m != nil {
 		return strings.ReplaceAll(ofNode.ReplaceAllString(m[1], ""), "\n  ", "\n")
 	}

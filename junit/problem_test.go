@@ -34,6 +34,13 @@ func TestAFailureHasItsReasonWhereverItsToolPutsThat(t *testing.T) {
 		{"Minitest", "Expected: 3...", "Failure:\ntest_a(A) [a.rb:4]:\nExpected: 3\n  Actual: 2", "a.rb:4: Expected: 3 Actual: 2"},
 		{"Minitest, raised", "KeyError: k...", "Failure:\ntest_a(A) [a.rb:6]:\nKeyError: k\n    a.rb:6:in `test_a'", "a.rb:6: KeyError: k"},
 		{"TAP", "", "---\n  operator: equal\n  expected: 3\n  actual: 2\n  at: a.js:1\n...", "operator: equal expected: 3 actual: 2"},
+		{"node-tap", "", "compare: ===\nat:\n  fileName: a.js\n  lineNumber: 7\ndiff: |\n  --- expected\n  +++ actual\n  @@ -1,1 +1,1 @@\n   Object {\n  -4\n  +3\nstack: |\n  - x", "a.js:7: -4 +3"},
+		{"node-tap, thrown", "", "at:\n  fileName: a.js\n  lineNumber: 7\ntapCaught: returnedPromiseRejection", "a.js:7"},
+		{"gotestsum", "Failed", "=== RUN   TestA/x\n=== PAUSE TestA/x\n=== CONT  TestA/x\n    a_test.go:4: got 3, want 4\n--- FAIL: TestA/x (0.00s)\n", "a_test.go:4: got 3, want 4"},
+		{"gotestsum, a panic", "Failed", "=== RUN   TestP\n--- FAIL: TestP (0.00s)\npanic: no map\n\ngoroutine 1 [running]:", "panic: no map"},
+		{"gotestsum, a skip", "=== RUN   TestS\n    a_test.go:5: no GPU\n--- SKIP: TestS (0.00s)\n", "", "a_test.go:5: no GPU"},
+		{"Qt", "Compared values are not the same\n   Actual   (sum(1, 2)): 3\n   Expected (4)        : 4", "", "Compared values are not the same Actual (sum(1, 2)): 3 Expected (4) : 4"},
+		{"CppUTest", "t.cpp:3: expected <3>{newline}\tbut was  <4>", "", "t.cpp:3: expected <3> but was <4>"},
 		{"busted", "", "a.lua:2: Not equal.\nPassed in:\n2\nExpected:\n3\nstack traceback:\n a.lua:2", "a.lua:2: Not equal. Passed in: 2 Expected: 3"},
 	} {
 		if got := junit.Reason(failure(t, c.head, c.text, "").Message); got != c.want {

@@ -94,6 +94,7 @@ type parser struct {
 	emit  func(Result)
 	junit bool   // something of JUnit was seen
 	first string // the first element
+	tap   bool   // node-tap has written it
 	depth int
 	cases int
 
@@ -107,10 +108,16 @@ type parser struct {
 	prints bool   // what the open case printed goes into it
 	head   string // the message of what is open in it
 	text   strings.Builder
-	notRun bool   // the open case did not run, as CTest has it
-	known  bool   // the failure of the open case is expected: it counts for nothing
-	worded bool   // a failure of the open case has a text of its own
-	output string // what the open case printed
+	heard
+}
+
+// heard is what the report has said of the open case, besides its verdict.
+type heard struct {
+	notRun  bool   // it did not run, as CTest has it
+	known   bool   // its failure is expected: that counts for nothing
+	worded  bool   // a failure of it has a text of its own
+	decided bool   // an attribute has its result, as in Qt 5
+	output  string // what it printed
 }
 
 // tally holds the counts of a report against its cases.
@@ -152,6 +159,8 @@ func (p *parser) take(t xml.Token) error {
 	case xml.EndElement:
 		p.end(t)
 		p.depth--
+	case xml.Comment:
+		p.qtSkips(t)
 	case xml.CharData:
 		if p.into != nil && p.into.Len() < textMax {
 			p.into.Write(t[:min(len(t), textMax-p.into.Len())])
@@ -170,6 +179,7 @@ func (p *parser) start(t xml.StartElement) error {
 	}
 	switch name := t.Name.Local; name {
 	case "testsuites":
+		p.tap = attr(t, "name") == tapTitle
 		p.count(t)
 	case "testsuite":
 		p.suites = append(p.suites, around{attr(t, "name"), cmp.Or(attr(t, "file"), p.suite().file), attr(t, "site"), p.count(t)})
@@ -185,7 +195,7 @@ func (p *parser) start(t xml.StartElement) error {
 	case "flakyFailure", "flakyError", "rerunFailure", "rerunError":
 		p.bad = true
 	case "property":
-		if p.open != nil && p.depth == p.at+2 && len(p.open.Properties) < PropertiesMax {
+		if p.open != nil && p.depth == p.at+2 && !p.tapSkips(t) && len(p.open.Properties) < PropertiesMax {
 			p.open.Properties = append(p.open.Properties, Property{Text(attr(t, "name")), Text(attr(t, "value"))})
 		}
 	case "system-out", "system-err":
@@ -221,6 +231,8 @@ func (p *parser) begin(t xml.StartElement) {
 		switch strings.ToLower(how) {
 		case "notrun", "disabled", "skipped", "ignored", "suppressed", "inconclusive":
 			c.Verdict = labmesh.TestSkipped
+		case "xfail":
+			c.Verdict = labmesh.TestXFailed
 		case "fail", "failed", "failure", "error", "broken", "timeout", "aborted", "interrupted", "crashed", "killed":
 			c.Verdict, p.bad = labmesh.TestFailed, true
 		}
@@ -229,7 +241,7 @@ func (p *parser) begin(t xml.StartElement) {
 		c.Verdict, p.bad = labmesh.TestFailed, true
 	}
 	p.open, p.at = c, p.depth
-	p.worded, p.output, p.known, p.notRun = false, "", false, attr(t, "status") == "notrun"
+	p.heard = heard{notRun: attr(t, "status") == "notrun", decided: attr(t, "result") != ""}
 }
 
 // judge takes an element that says how the open test case ended, or that a suite failed as a whole, as one does that could
@@ -255,7 +267,7 @@ func (p *parser) judge(t xml.StartElement) {
 		p.known = true
 	case strings.HasSuffix(kind, `\RiskyTestError`), kind == "TodoTestSucceeded", kind == "WARN", strings.HasPrefix(kind, "WARN_"):
 		v = labmesh.TestPassed // warnings of PHPUnit, prove and doctest: where they count, the exit code says so
-	case kind == "pytest.xfail":
+	case kind == "pytest.xfail", v == labmesh.TestSkipped && head == "expected test failure": // the latter of nose2
 		v = labmesh.TestXFailed
 	case v == labmesh.TestSkipped && p.notRun && head != "" && !strings.HasPrefix(head, "SKIP_"):
 		v = labmesh.TestError // CTest calls it skipped here, and failed everywhere else: its program is not there, or a fixture failed

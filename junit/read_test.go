@@ -130,6 +130,16 @@ no GPU]]></skipped></testcase><testcase name="DISABLED_Off" status="notrun" resu
 Failed asserting that 2 is 1.</failure></testcase><testcase name="testB" classname="B"><error type="PHPUnit\Framework\RiskyTestError">B::testB
 No assertions</error></testcase></testsuite>`,
 			"|App.ATest|testA|failed|0|Failed asserting that 2 is 1.\n|B|testB|passed|0|No assertions\n"},
+		"Qt 5, skips in comments": {`<testsuite name="T"><testcase name="a"><!-- message="no &quot;GPU&quot;" type="skip" --></testcase><testcase result="pass" name="b"><!-- tag="row" message="x" type="skip" --></testcase>
+<testcase result="xfail" name="c"><!-- message="known" type="info" --></testcase><testcase name="d"><!-- message="hm" type="qwarn" --></testcase><!-- message="x" type="skip" --></testsuite>`,
+			"||a|skipped|0|no \"GPU\"\n||b|passed|0|\n||c|xfailed|0|\n||d|passed|0|\n"},
+		"node-tap, skips in properties": {`<testsuites name="TAP Tests"><testcase name="a"><properties><property name="skip" value="no GPU"/></properties></testcase>
+<testcase name="b"><properties><property name="todo" value="true"/></properties></testcase><testcase name="c"><failure>no</failure><properties><property name="skip" value="true"/></properties></testcase></testsuites>`,
+			"||a|skipped|0|no GPU\n||b|skipped|0|\n||c|failed|0|no\n"},
+		"a property that a test calls skip": {`<testsuites name="pytest tests"><testcase name="a"><properties><property name="skip" value="3"/></properties></testcase></testsuites>`,
+			"||a|passed|0|\n"},
+		"nose2": {`<testsuite><testcase name="a"><skipped message="expected test failure">at a</skipped></testcase></testsuite>`,
+			"||a|xfailed|0|expected test failure\nat a\n"},
 		"warnings": {`<testsuite><testcase name="a"><error message="x" type="TodoTestSucceeded"/></testcase><testcase name="b"><failure message="x" type="WARN_EQ"/></testcase>
 <testcase name="c"><failure message="x" type="CHECK"/><failure message="y" type="WARN"/></testcase></testsuite>`,
 			"||a|passed|0|x\n||b|passed|0|x\n||c|failed|0|x\ny\n"},

@@ -29,6 +29,7 @@ var (
 	boostSays  = regexp.MustCompile(`\A(?:ASSERTION FAILURE:\n- file *: (.+)\n- line *: (\d+)\n- message: |UNCAUGHT EXCEPTION:\n(?:.*\n)*?EXCEPTION STACK TRACE: -+\n)(.+)`)
 	miniSays   = regexp.MustCompile(`\AFailure:\n.* \[(\S+:\d+)\]:\n((?s).+)`)
 	tapSays    = regexp.MustCompile(`\A---\n((?: +\w+:.*\n(?: +.*\n)*?)+?) +(?:at:|stack:|\.\.\.)`)
+	tapPlace   = regexp.MustCompile(`\nat:\n  fileName: (.+)\n  lineNumber: (\d+)`)
 	inNotebook = regexp.MustCompile(`\n-{20,}\n(\w+) +Traceback \(most recent call last\)\n`)
 	traceback  = "Traceback (most recent call last):\n"
 	takenDown  = "\nin teardown: "
@@ -188,6 +189,10 @@ func ofOthers(text string) string {
 	}
 	if said := tapSays.FindStringSubmatch(text); said != nil {
 		return inLine(said[1])
+	}
+	if at := tapPlace.FindStringSubmatch("\n" + text); at != nil { // the name of the case says what was wrong
+		_, diff, _ := strings.Cut("\n"+text, "\ndiff: |\n")
+		return strings.TrimSuffix(joined(at[1]+":"+at[2]+":", inLine(belonging(diff))), ":")
 	}
 	return ""
 }
