@@ -35,7 +35,7 @@ func TestCommandWithJUnit(t *testing.T) {
 			"a.x b.x", "a.x:: failed\n", "Error: no module x\nnode:1", false},
 		"a directory of reports": {`mkdir $1; echo "<testsuite><testcase classname='A' name='x'/></testsuite>" >$1/TEST-A.xml; echo "<testsuite><testcase classname='B' name='y'><failure message='2, not 3'/></testcase></testsuite>" >$1/TEST-B.xml; exit 1`,
 			"pom.xml", "pom.xml::A::x passed\npom.xml::B::y failed\n", "2, not 3", false},
-		"a reason in the output": {`printf 'loading\nLoadError:\n  no such file\n0 examples\n'; exit 1`, "a.x", "a.x:: error\n", "LoadError: no such file\nsh ended", false},
+		"a reason in the output": {`printf 'loading\nLoadError:\n  no such file\n0 examples\n'; exit 1`, "a.x", "a.x:: error\n", "LoadError: no such file\nthe command ended", false},
 		"neither file nor class": {`echo "<testsuite name='a_t'><testcase name='1'/></testsuite>" >$1`, "a.t b.t", "a_t::1 passed\n", "", true},
 		"no XML":                 {`echo hello >$1`, "a.x", "a.x:: error\n", "no JUnit XML", false},
 	} {

@@ -120,6 +120,14 @@ func (c *commandRun) run(ctx context.Context) (labmesh.Outcome, error) {
 	return c.outcome(ctx), nil
 }
 
+// called is the program in words for the user, who has not typed the shell that reads a line.
+func (c *commandRun) called() string {
+	if c.name == "sh" && slices.Contains(c.conf.Command, "-c") {
+		return "the command"
+	}
+	return c.name
+}
+
 // notBegun is why the command, or a program that it calls, could not start; "" where it did.
 func (c *commandRun) notBegun(exit process.Exit, err error) string {
 	const cannotRun, notFound = 126, 127 // exit codes of shells, and of the loader
@@ -133,7 +141,7 @@ func (c *commandRun) notBegun(exit process.Exit, err error) string {
 	if reason == "" {
 		return ""
 	}
-	return fmt.Sprintf("%s\n%s ended with %s%s", reason, c.name, ending(exit, nil), c.saidLast())
+	return fmt.Sprintf("%s\n%s ended with %s%s", reason, c.called(), ending(exit, nil), c.saidLast())
 }
 
 // portWasTaken reports whether the run failed for a port that another program of the suite may have had.
@@ -309,17 +317,17 @@ func (c *commandRun) judge(exit process.Exit, seen map[string]bool, err error) {
 	switch {
 	case exit.Stopped:
 		v.verdict, v.seconds = labmesh.TestTimeout, c.conf.CaseTimeout
-		v.message = fmt.Sprintf("%s was ended: %s%s", c.name, cmp.Or(c.late, "it took too long"), c.saidLast())
+		v.message = fmt.Sprintf("%s was ended: %s%s", c.called(), cmp.Or(c.late, "it took too long"), c.saidLast())
 	case exit.Signal != 0:
-		v.verdict, v.message = labmesh.TestCrashed, fmt.Sprintf("%s crashed: %s\n%s", c.name, how, c.lastWords())
+		v.verdict, v.message = labmesh.TestCrashed, fmt.Sprintf("%s crashed: %s\n%s", c.called(), how, c.lastWords())
 	case errors.Is(err, fs.ErrNotExist):
-		v.message = fmt.Sprintf("%s ended with %s and wrote no report: put %s where it takes the path for JUnit XML, or for a directory of such files%s", c.name, how, junitHere, c.saidLast())
+		v.message = fmt.Sprintf("%s ended with %s and wrote no report: put %s where it takes the path for JUnit XML, or for a directory of such files%s", c.called(), how, junitHere, c.saidLast())
 	case err != nil:
-		v.message = fmt.Sprintf("the JUnit report of %s cannot be read whole: %v\nit ended with %s%s", c.name, err, how, c.saidLast())
+		v.message = fmt.Sprintf("the JUnit report of %s cannot be read whole: %v\nit ended with %s%s", c.called(), err, how, c.saidLast())
 	case exit.Code != 0 && c.badCases() == c.bad:
-		v.message = fmt.Sprintf("%s ended with %s, but its report has no bad test case%s", c.name, how, c.saidLast())
+		v.message = fmt.Sprintf("%s ended with %s, but its report has no bad test case%s", c.called(), how, c.saidLast())
 	case slices.Contains(crashCodes, exit.Code) && exit.Code != (c.badCases()-c.bad)%256: // Mocha ends with the number of its failures
-		v.verdict, v.message = labmesh.TestCrashed, fmt.Sprintf("%s ended with %s, as after a crash%s", c.name, how, c.saidLast())
+		v.verdict, v.message = labmesh.TestCrashed, fmt.Sprintf("%s ended with %s, as after a crash%s", c.called(), how, c.saidLast())
 	default:
 		return
 	}

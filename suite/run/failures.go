@@ -1,5 +1,7 @@
 package run
 
+import "cmp"
+
 // SaysFailed stands before a test that failed for good.
 const SaysFailed = "FAILED"
 
@@ -15,7 +17,7 @@ func (p *Progress) Failures(said *int, say func(what, id string)) {
 		for _, id := range list.ids {
 			switch *said++; {
 			case *said <= failuresSaid:
-				say(list.what, id)
+				say(list.what, cmp.Or(id, "the suite"))
 			case *said == failuresSaid+1:
 				say("…", "and more, which are listed at the end")
 			}
