@@ -29,8 +29,12 @@ var (
 	noPath    = regexp.MustCompile(`No such file or directory: '(/[^']+)'| (/[^\s:]+)(?:: no such file| does not exist)`)
 	noFile    = regexp.MustCompile(`\b(FileNotFoundError|TemplateNotFound|TemplateDoesNotExist|could not collect)\b`)
 	noTable   = regexp.MustCompile(`no such table|unable to open database file`)
+	noDjango  = regexp.MustCompile(`ImproperlyConfigured: .* settings are not configured|AppRegistryNotReady: Apps aren't loaded`)
 	gitSaid   = regexp.MustCompile(`\bgit\b.*(exit status|exit code|returncode=) ?128|fatal: (bad object|unable to read [0-9a-f]{40})`) // as where there is no repository, or its outline
 )
+
+// settingsModule is how a manage.py names the settings of Django.
+var settingsModule = regexp.MustCompile(`DJANGO_SETTINGS_MODULE["'],\s*["']([\w.]+)["']`)
 
 // hinter says what would have helped a failure, each thing once.
 type hinter struct {
@@ -58,7 +62,7 @@ func (h *hinter) of(message string) []string {
 		return nil
 	}
 	var all []string
-	for _, find := range []func(string) []string{h.installed, h.library, h.unsent, h.module, h.ofMachine, h.ofPackage, h.database, portOfNode} {
+	for _, find := range []func(string) []string{h.installed, h.library, h.unsent, h.module, h.ofMachine, h.ofPackage, h.database, h.django, portOfNode} {
 		if all = find(message); len(all) > 0 {
 			break
 		}
@@ -207,6 +211,19 @@ func (h *hinter) database(message string) []string {
 		}
 	}
 	return nil
+}
+
+// django says how tests get their settings and databases where manage.py does not run them.
+func (h *hinter) django(message string) []string {
+	if !noDjango.MatchString(junit.Reason(message)) {
+		return nil
+	}
+	manage, _ := os.ReadFile(filepath.Join(cmp.Or(detect.Above(h.here, "manage.py"), h.ship.root), "manage.py")) // without it the user knows the name
+	settings := "MODULE"
+	if m := settingsModule.FindSubmatch(manage); m != nil {
+		settings = string(m[1])
+	}
+	return []string{"only manage.py test sets Django up, or pytest-django. With that on the workers: --framework pytest -- --ds=" + settings + " -o 'python_files=test*.py'"}
 }
 
 // holds is the directory below root, as seen from there, that has a module or library of this name; "" where there is none, or it is root itself.

@@ -56,6 +56,21 @@ func TestANamesakeOfAModuleIsNoHint(t *testing.T) {
 	}
 }
 
+func TestAHintSaysWhoSetsDjangoUp(t *testing.T) {
+	t.Parallel()
+	root := tree(t, map[string]string{"web/manage.py": "os.environ.setdefault('DJANGO_SETTINGS_MODULE', 'shop.settings')", "web/polls/tests.py": ""})
+	for _, c := range []struct{ here, message, want string }{
+		{"web/polls", "django.core.exceptions.ImproperlyConfigured: Requested setting DEBUG, but settings are not configured. You must", "--ds=shop.settings "},
+		{".", "django.core.exceptions.AppRegistryNotReady: Apps aren't loaded yet.", "--ds=MODULE "},
+		{"web", "django.core.exceptions.ImproperlyConfigured: The SECRET_KEY setting must not be empty.", ""},
+	} {
+		h := hinter{ship: &shipping{root: root}, here: filepath.Join(root, c.here)}
+		if got := strings.Join(h.of(c.message), "|"); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+			t.Errorf("%s: %q, want %q", c.message, got, c.want)
+		}
+	}
+}
+
 func TestAHintSaysThatTheNodeHasItsPort(t *testing.T) {
 	t.Parallel()
 	for message, want := range map[string]bool{
