@@ -8,8 +8,8 @@ import (
 // A failure in a report has a head, which is its message or type, and a text. Tools fill them as they please.
 
 var (
-	// idleHead says no more than that something failed.
-	idleHead = regexp.MustCompile(`(?i)^(fail(ed|ure)|error|(unexpected )?exception|none|\d+ assertion\(s\) failed\.)$`)
+	// idleHead says no more than that something failed, or was skipped.
+	idleHead = regexp.MustCompile(`(?i)^(fail(ed|ure)|(build )?error|skipped|(unexpected )?exception|none|\d+ assertion\(s\) failed\.)$`)
 	// howItEnded is the head that CTest gives a test whose program did not end by itself.
 	howItEnded = regexp.MustCompile(`(?i)^(timeout|segfault|illegal|numerical|subprocess \w+)$`)
 

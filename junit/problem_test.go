@@ -41,6 +41,11 @@ func TestAFailureHasItsReasonWhereverItsToolPutsThat(t *testing.T) {
 		{"gotestsum, a skip", "=== RUN   TestS\n    a_test.go:5: no GPU\n--- SKIP: TestS (0.00s)\n", "", "a_test.go:5: no GPU"},
 		{"Qt", "Compared values are not the same\n   Actual   (sum(1, 2)): 3\n   Expected (4)        : 4", "", "Compared values are not the same Actual (sum(1, 2)): 3 Expected (4) : 4"},
 		{"CppUTest", "t.cpp:3: expected <3>{newline}\tbut was  <4>", "", "t.cpp:3: expected <3> but was <4>"},
+		{"go-junit-report", "Build error", "b_test.go:2:12: undefined: y", "b_test.go:2:12: undefined: y"},
+		{"go-junit-report, a skip", "Skipped", "    a_test.go:5: no GPU", "a_test.go:5: no GPU"},
+		{"Ginkgo", "Expected\n    <int>: 3\nto equal\n    <int>: 4", "[FAILED] Expected\n    <int>: 3", "Expected <int>: 3 to equal <int>: 4"},
+		{"Catch2, a skip", "", "SKIPPED\nno GPU\nat t.cpp:3", "no GPU"},
+		{"JUnit 5", "Multiple Failures (2 failures)\n\ta.AssertionFailedError: expected: <1>", "a.MultipleFailuresError: Multiple Failures (2 failures)", "a.AssertionFailedError: expected: <1>"},
 		{"busted", "", "a.lua:2: Not equal.\nPassed in:\n2\nExpected:\n3\nstack traceback:\n a.lua:2", "a.lua:2: Not equal. Passed in: 2 Expected: 3"},
 	} {
 		if got := junit.Reason(failure(t, c.head, c.text, "").Message); got != c.want {

@@ -278,7 +278,8 @@ func (p *parser) judge(t xml.StartElement) {
 	}
 	p.text.Reset()
 	p.into, p.intoAt = &p.text, p.depth
-	if p.head = attr(t, "message"); p.head == "" && kind != "pytest.skip" && !strings.EqualFold(kind, t.Name.Local) {
+	cocotb := strings.Trim(attr(t, "error_type")+": "+attr(t, "error_msg"), ": ")
+	if p.head = cmp.Or(attr(t, "message"), cocotb); p.head == "" && kind != "pytest.skip" && !strings.EqualFold(kind, t.Name.Local) {
 		p.head = kind
 	}
 }

@@ -140,6 +140,8 @@ No assertions</error></testcase></testsuite>`,
 			"||a|passed|0|\n"},
 		"nose2": {`<testsuite><testcase name="a"><skipped message="expected test failure">at a</skipped></testcase></testsuite>`,
 			"||a|xfailed|0|expected test failure\nat a\n"},
+		"cocotb": {`<testsuite><testcase name="a"><failure error_type="AssertionError" error_msg="b is 3"/></testcase><testcase name="b"><failure error_type="KeyError" error_msg=""/></testcase></testsuite>`,
+			"||a|failed|0|AssertionError: b is 3\n||b|failed|0|KeyError\n"},
 		"warnings": {`<testsuite><testcase name="a"><error message="x" type="TodoTestSucceeded"/></testcase><testcase name="b"><failure message="x" type="WARN_EQ"/></testcase>
 <testcase name="c"><failure message="x" type="CHECK"/><failure message="y" type="WARN"/></testcase></testsuite>`,
 			"||a|passed|0|x\n||b|passed|0|x\n||c|failed|0|x\ny\n"},
