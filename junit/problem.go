@@ -29,8 +29,7 @@ const cppuBreak = "{newline}"
 
 // message is the head and the text of a failure as one, with nothing said twice.
 func message(head, text string) string {
-	head = strings.TrimSpace(goEvent.ReplaceAllString(strings.ReplaceAll(head, cppuBreak, "\n"), ""))
-	text = strings.TrimSpace(goEvent.ReplaceAllString(text, ""))
+	head, text = withoutGoEvents(strings.ReplaceAll(head, cppuBreak, "\n")), withoutGoEvents(text)
 	if m := nodeCause.FindStringSubmatch(text); m != nil {
 		return strings.ReplaceAll(ofNode.ReplaceAllString(m[1], ""), "\n  ", "\n")
 	}
@@ -42,6 +41,13 @@ func message(head, text string) string {
 		return text
 	}
 	return strings.TrimSpace(head + "\n" + text)
+}
+
+func withoutGoEvents(text string) string {
+	if strings.Contains(text, "=== ") { // the expression is much slower
+		text = goEvent.ReplaceAllString(text, "")
+	}
+	return strings.TrimSpace(text)
 }
 
 // Why is the line that says why a case failed whose report has that only in what it printed, as those of CTest and Meson: the first
