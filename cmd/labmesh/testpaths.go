@@ -17,13 +17,16 @@ func configuredPaths(args []string) []string {
 
 // defaultPaths are what runs where no path stands before --, with the arguments for pytest.
 func (f *testFlags) defaultPaths(a *app, rest []string) (paths, args []string, err error) {
+	if f.command != "" {
+		return nil, nil, usagef("labmesh test: name the test files after the --command, or . where it finds them itself")
+	}
 	paths = configuredPaths(rest)
 	said := "the testpaths of pytest: " + shorten(printable(strings.Join(paths, " ")), testNameChars)
 	if file, _ := pytestConfig(rest); len(paths) == 0 && file == "" && detect.SetsUpPytest(".") {
 		paths, said = []string{"."}, "pytest has no testpaths, so all tests below this directory run"
 	}
 	f.framework = orElse(f.framework, string(suiterun.Pytest))
-	if len(paths) == 0 || f.command != "" || f.framework != string(suiterun.Pytest) || len(rest) > 0 && !strings.HasPrefix(rest[0], "-") {
+	if len(paths) == 0 || f.framework != string(suiterun.Pytest) || len(rest) > 0 && !strings.HasPrefix(rest[0], "-") {
 		return nil, nil, usagef("labmesh test: it takes test files before --, e.g. labmesh test tests/test_model.py, or . for all that is here")
 	}
 	if named, others := pathsAmong(rest); len(named) > 0 { // pytest passes over its testpaths then

@@ -94,6 +94,9 @@ func TestWithoutAPathPytestHasItsOwn(t *testing.T) {
 			t.Errorf("%s: workers get %q", args, f.env)
 		}
 	}
+	if _, _, err := (&testFlags{command: "tool {junit}"}).defaultPaths(a, nil); exitCode(err) != exitUsage || !strings.Contains(err.Error(), "after the --command, or .") {
+		t.Errorf("a command without paths: %v", err)
+	}
 	p := must.Get(new(testFlags).plan([]string{"."}, nil))(t)
 	p.readSettings()
 	if notePaths(a, &p); !strings.Contains(said.String(), "passes over its testpaths") || p.settings.MaxFail != 1 {
