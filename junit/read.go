@@ -228,6 +228,9 @@ func (p *parser) begin(t xml.StartElement) {
 	c := &Result{Class: attr(t, "classname"), Name: attr(t, "name"), File: attr(t, "file"), Verdict: labmesh.TestPassed, Seconds: seconds(cmp.Or(attr(t, "time"), attr(t, "duration")))}
 	c.File, c.Suite = cmp.Or(c.File, p.suite().file), p.suite().name
 	for _, how := range []string{attr(t, "status"), attr(t, "result")} {
+		if c.Verdict.Bad() {
+			break
+		}
 		switch strings.ToLower(how) {
 		case "notrun", "disabled", "skipped", "ignored", "suppressed", "inconclusive":
 			c.Verdict = labmesh.TestSkipped

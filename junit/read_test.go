@@ -142,6 +142,8 @@ No assertions</error></testcase></testsuite>`,
 			"||a|xfailed|0|expected test failure\nat a\n"},
 		"cocotb": {`<testsuite><testcase name="a"><failure error_type="AssertionError" error_msg="b is 3"/></testcase><testcase name="b"><failure error_type="KeyError" error_msg=""/></testcase></testsuite>`,
 			"||a|failed|0|AssertionError: b is 3\n||b|failed|0|KeyError\n"},
+		"a status and a result that differ": {`<testsuite><testcase name="a" status="failed" result="xfail"/><testcase name="b" status="error" result="skipped"/></testsuite>`,
+			"||a|failed|0|\n||b|failed|0|\n"},
 		"warnings": {`<testsuite><testcase name="a"><error message="x" type="TodoTestSucceeded"/></testcase><testcase name="b"><failure message="x" type="WARN_EQ"/></testcase>
 <testcase name="c"><failure message="x" type="CHECK"/><failure message="y" type="WARN"/></testcase></testsuite>`,
 			"||a|passed|0|x\n||b|passed|0|x\n||c|failed|0|x\ny\n"},
