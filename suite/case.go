@@ -196,6 +196,8 @@ type Result struct {
 	Left []Run `json:"-"`
 	// Missed is a worker that went away, and might have run a case which is skipped.
 	Missed labmesh.WorkerID `json:"-"`
+	// Uncalled says that a command ran it though it was given other files.
+	Uncalled bool `json:"-"`
 }
 
 // Bad reports whether the result makes the suite fail.

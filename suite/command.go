@@ -32,18 +32,22 @@ type report struct {
 }
 
 // apart gives a test another name where one of another chunk has its own. Of files that are run as one a report may not say
-// which a test is of; then those of all files may be called the same, and are not tries of one test.
-func (v *verdicts) apart(c *chunk, src Source, tc *labmesh.TestCase) {
+// which a test is of; then those of all files may be called the same, and are not tries of one test. It reports whether the
+// test is of a file of the suite that the chunk was not given: that is the same test, whoever runs it.
+func (v *verdicts) apart(c *chunk, src Source, tc *labmesh.TestCase) (uncalled bool) {
 	if len(c.items) == 0 || !c.items[0].Case.Whole {
-		return
+		return false
 	}
-	told := report{test: work(tc.File, tc.Name, tc.Params)}
-	if !slices.ContainsFunc(c.items, func(it *item) bool { return path.Clean(it.Case.File) == path.Clean(tc.File) }) {
-		told.task = cmp.Or(c.items[0].first, src.Task)
+	told, file := report{test: work(tc.File, tc.Name, tc.Params)}, path.Clean(tc.File)
+	if !slices.ContainsFunc(c.items, func(it *item) bool { return path.Clean(it.Case.File) == file }) {
+		of := v.byWork[work(file, "", "")]
+		if uncalled = of != nil && of.Case.Whole; !uncalled {
+			told.task = cmp.Or(c.items[0].first, src.Task)
+		}
 	}
 	if name, ok := v.called[told]; ok {
 		tc.Name = name
-		return
+		return uncalled
 	}
 	for name, n := tc.Name, 2; ; n++ {
 		if it := v.byWork[work(tc.File, tc.Name, tc.Params)]; it == nil || it.Case.Whole {
@@ -52,6 +56,7 @@ func (v *verdicts) apart(c *chunk, src Source, tc *labmesh.TestCase) {
 		tc.Name = fmt.Sprintf("%s (%d)", name, n)
 	}
 	v.called[told] = tc.Name
+	return uncalled
 }
 
 // ranAlong takes the run of a test whose file is tried again for the sake of others, and reports whether its verdict stays. One that

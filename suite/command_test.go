@@ -219,3 +219,26 @@ func TestFilesThatRunAtOnceShareFewStarts(t *testing.T) {
 		}
 	}
 }
+
+// Each chunk reports the tests of both files, as Mocha does with a spec in its configuration. Those of f.py are one test, wherever they ran.
+func TestACommandThatRunsMoreFilesThanItIsGiven(t *testing.T) {
+	t.Parallel()
+	retry := suite.Options{Retries: 1}
+	for name, c := range map[string]struct {
+		opts   suite.Options
+		chunks []string
+		want   suite.Counts
+	}{
+		"passes":              {chunks: []string{"a:passed b:skipped", "a:passed b:skipped"}, want: suite.Counts{Total: 2, Passed: 1, Skipped: 1}},
+		"fails in both":       {chunks: []string{"a:failed", "a:failed"}, want: suite.Counts{Total: 1, Failed: 1, Bad: 1}},
+		"fails in its own":    {chunks: []string{"a:failed", "a:passed"}, want: suite.Counts{Total: 1, Failed: 1, Bad: 1}},
+		"fails in the other":  {chunks: []string{"a:passed", "a:failed"}, want: suite.Counts{Total: 1, Failed: 1, Bad: 1}},
+		"passes in the retry": {opts: retry, chunks: []string{"a:failed", "a:failed", "a:passed", "a:passed"}, want: suite.Counts{Total: 1, Passed: 1, Flaky: 1}},
+		"in quarantine":       {opts: suite.Options{Quarantined: func(id string) bool { return id == "f.py::a" }}, chunks: []string{"a:failed", "a:failed"}, want: suite.Counts{Total: 1, Failed: 1, Quarantined: 1}},
+	} {
+		files := []suite.Case{{ID: "f.py", File: "f.py", Whole: true, Seconds: 100}, {ID: "g.py", File: "g.py", Whole: true, Seconds: 100}}
+		if got, _ := played(t, files, c.opts, "junit", c.chunks...); got != c.want {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}

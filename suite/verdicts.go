@@ -144,11 +144,13 @@ func (v *verdicts) remove(which func(*item) bool) {
 // of is the case that a record of a chunk is of. It may give the test another name.
 func (v *verdicts) of(c *chunk, src Source, tc *labmesh.TestCase) *item {
 	tc.Try = cmp.Or(tc.Try, c.Try)
-	v.apart(c, src, tc)
-	if it := v.byWork[work(tc.File, tc.Name, tc.Params)]; it != nil && !it.Case.Whole {
-		return it
+	uncalled := v.apart(c, src, tc)
+	it := v.byWork[work(tc.File, tc.Name, tc.Params)]
+	if it == nil || it.Case.Whole {
+		it = v.strange(tc)
 	}
-	return v.strange(tc)
+	it.Uncalled = it.Uncalled || uncalled
+	return it
 }
 
 // caseOf is the case as a record tells of it.

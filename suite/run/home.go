@@ -26,3 +26,10 @@ func (c *Config) noteUnlikeHome(lists []suite.List) {
 		c.Note("labmesh: the workers lack plugins that your pytest has, and so their tests and checks: %s; --requirements installs them", strings.Join(lacking, ", "))
 	}
 }
+
+// noteUncalled says that a command runs more files than it is given.
+func (c *Config) noteUncalled(results []suite.Result) {
+	if at := slices.IndexFunc(results, func(r suite.Result) bool { return r.Uncalled }); at >= 0 {
+		c.Note("labmesh: the command also ran %q when it was given other files, which costs time; such tests count once. Its configuration may name files, as spec does for Mocha", results[at].Case.File)
+	}
+}

@@ -22,3 +22,14 @@ func TestWhatOnlyTheSubmitterHasIsSaid(t *testing.T) {
 		}
 	}
 }
+
+func TestACommandThatRunsOtherFilesIsSaidOnce(t *testing.T) {
+	t.Parallel()
+	var said []string
+	c := Config{Note: func(format string, args ...any) { said = append(said, fmt.Sprintf(format, args...)) }}
+	results := []suite.Result{{Case: suite.Case{File: "a.js"}}, {Case: suite.Case{File: "b.js"}, Uncalled: true}, {Case: suite.Case{File: "c.js"}, Uncalled: true}}
+	c.noteUncalled(results[:1])
+	if c.noteUncalled(results); len(said) != 1 || !strings.Contains(said[0], `"b.js"`) {
+		t.Errorf("%q", said)
+	}
+}

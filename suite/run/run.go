@@ -114,6 +114,7 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 	r.others.noteLeft(rep.Results)
 	r.others.notePythons(rep.Results)
 	cfg.noteUnlikeHome(o.lists)
+	cfg.noteUncalled(rep.Results)
 	rep.Interrupted = ctx.Err() != nil
 	return rep, err
 }
