@@ -76,3 +76,34 @@ func TestAGoPackageThatFailsAfterSomeOfItsTestsHasAHint(t *testing.T) {
 		t.Errorf("%q", p.String())
 	}
 }
+
+func TestACommandThatMissesItsOtherFilesHasAHint(t *testing.T) {
+	t.Parallel()
+	ended := func(id string, v labmesh.TestVerdict, task labmesh.TaskID, message string) suite.Result {
+		file, _, _ := strings.Cut(id, "::")
+		return suite.Result{Case: suite.Case{ID: id, File: file}, Verdict: v, Runs: []suite.Run{{TestCase: labmesh.TestCase{Verdict: v, Message: message}, Source: suite.Source{Task: task}}}}
+	}
+	for _, c := range []struct {
+		empty   string // a file without tests
+		in      labmesh.TaskID
+		verdict labmesh.TestVerdict
+		message string
+		ran     int
+		want    string
+	}{
+		{"test/_setup.js", "one", labmesh.TestFailed, "no connection", 2, "test/_setup.js has no tests"},
+		{"test/common.js", "one", labmesh.TestFailed, "db is not defined", 2, "test/common.js has no tests"},
+		{"test/_setup.js", "two", labmesh.TestFailed, "no connection", 2, ""},
+		{"setup/common.js", "one", labmesh.TestFailed, "1 == 2", 2, ""},
+		{"test/common.js", "one", labmesh.TestError, "ERROR: Coverage for lines (40%) does not meet global threshold (90%)", 2, "runs once"},
+		{"test/common.js", "one", labmesh.TestError, `Jest: "global" coverage threshold for lines (90%) not met: 40%`, 2, "runs once"},
+		{"test/common.js", "two", labmesh.TestError, `Jest: "global" coverage threshold for lines (90%) not met: 40%`, 1, ""},
+		{"test/common.js", "one", labmesh.TestFailed, "coverage has no minimum", 2, ""},
+	} {
+		p := page{a: &app{noColor: true}, rep: &suiterun.Report{Framework: suiterun.Command, Ran: make([]suiterun.Ran, c.ran)}}
+		p.rep.Results = []suite.Result{ended(c.empty, labmesh.TestSkipped, c.in, ""), ended("test/a.js::a", c.verdict, "two", c.message)}
+		if p.partialCommand(suite.Faults(p.rep.Results, (*suite.Result).Bad)); !strings.Contains(p.String(), c.want) || c.want == "" && p.Len() > 0 {
+			t.Errorf("%+v: %q", c, p.String())
+		}
+	}
+}

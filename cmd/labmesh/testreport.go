@@ -42,6 +42,7 @@ func (r *testRun) report(rep *suiterun.Report, ok bool, files []brought, covered
 	page.parted()
 	page.crowded(bad)
 	page.partial(bad)
+	page.partialCommand(bad)
 	page.undiscovered(p, slices.Concat(bad, broken))
 	page.uncollected(slices.DeleteFunc(slices.Clone(broken), func(f suite.Fault) bool { // it is there already
 		return f.Reason != "" && slices.ContainsFunc(bad, func(other suite.Fault) bool { return other.Reason == f.Reason })
@@ -136,54 +137,6 @@ func (p *page) advise(text string) { p.line(p.a.paint(p.a.out, yellow, "hint: ")
 func (p *page) hint(message string) {
 	for _, line := range p.hints.of(message) {
 		p.advise(line)
-	}
-}
-
-// parted says what helps where tests build on one another.
-func (p *page) parted() {
-	r := suite.Parted(p.rep.Results)
-	if r == nil || p.rep.Framework == suiterun.Command {
-		return
-	}
-	others, file := "interpreters", "file"
-	if p.rep.Framework == suiterun.Go {
-		others, file = "processes", "package"
-	}
-	if r.Case.ID == r.Case.File {
-		p.advise("other " + others + " ran some tests of " + printable(r.Case.ID) + ". If it needs all at its end: --together file")
-		return
-	}
-	p.advise("other " + others + " ran tests that are before " + printable(r.Case.ID) + " in its " + file + ". If it needs them: --together file")
-}
-
-// crowded says what helps where tests seem to have got in one another's way.
-func (p *page) crowded(faults []suite.Fault) {
-	for _, f := range faults {
-		if what := contested(f.Reason, f.Cases[0].Last().Message); what != "" && len(p.rep.Ran) > 1 {
-			p.advise("if tests that run at the same time share " + printable(what) + ": --exclusive runs one at a time on each worker, --shards 1 on all together")
-			return
-		}
-	}
-}
-
-// partial says what helps where pytest fails after its tests, or a fixture of all does: it may have missed those of other interpreters.
-func (p *page) partial(faults []suite.Fault) {
-	atEnd := func(f suite.Fault) bool {
-		first := f.Cases[0]
-		return first.Case.ID == string(suiterun.Pytest) && strings.Contains(f.Reason, "after the last") || strings.HasSuffix(junit.SharedTearDown(first.Last().Message), " of the session")
-	}
-	if len(p.rep.Ran) > 1 && slices.ContainsFunc(faults, atEnd) {
-		p.advise("each interpreter ran a part of the tests. If the end of the session counts on all of them: --shards 1")
-	}
-}
-
-// undiscovered says what helps where tests fail that unittest alone does not run, such as examples for other tests.
-func (p *page) undiscovered(plan *testPlan, faults []suite.Fault) {
-	for _, f := range faults {
-		if dir := plan.Undiscovered(f.Cases[0].Case.File); dir != "" {
-			p.advise(printable(dir) + " is no package, so python -m unittest does not look into it. To leave such directories out: -- discover")
-			return
-		}
 	}
 }
 
