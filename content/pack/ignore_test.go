@@ -397,6 +397,21 @@ func TestWhatLooksPrivateIsToldBeforeAnythingIsSent(t *testing.T) {
 	}
 }
 
+func TestWhatLooksPrivateAmongManyFilesIsToldInOrder(t *testing.T) {
+	t.Parallel()
+	files := map[string]string{}
+	var want, private []string
+	for i := range 900 {
+		name := fmt.Sprintf("d%02d/f%03d", i/50, i)
+		if files[name] = "x"; i%7 == 0 {
+			files[name], want = "-----BEGIN PRIVATE KEY-----", append(want, name)
+		}
+	}
+	if packed(t, write(t, t.TempDir(), files), pack.Options{Private: func(p string) { private = append(private, p) }}); !slices.Equal(private, want) {
+		t.Errorf("%q", private)
+	}
+}
+
 func TestTheDataDirOfANodeStaysHere(t *testing.T) {
 	t.Parallel()
 	root := write(t, t.TempDir(), map[string]string{"a": "1", "data/n/node.key": "x", "data/n/lock": "", "data/n/api.json": "{}", "data/b": "2"})

@@ -11,7 +11,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"runtime"
+	"slices"
 
 	chunkers "github.com/PlakarKorp/go-cdc-chunkers"
 	_ "github.com/PlakarKorp/go-cdc-chunkers/chunkers/jc" // registers its algorithms
@@ -32,6 +34,16 @@ const (
 
 // hashers is how many chunks are hashed and put at the same time, at most.
 const hashers = 4
+
+// To open or make a small file is work for a processor, not for the disk: several take a part of a tree each.
+const (
+	partsMax       = 4
+	partFilesLeast = 200
+)
+
+func inParts[T any](files []T) iter.Seq[[]T] {
+	return slices.Chunk(files, max(len(files)/min(partsMax, runtime.GOMAXPROCS(0))+1, partFilesLeast))
+}
 
 // Options say what is packed.
 type Options struct {

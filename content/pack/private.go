@@ -6,7 +6,9 @@ import (
 	"io"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
+	"sync"
 )
 
 // privateHead is how much of a file is looked at to tell whether it holds a key.
@@ -35,25 +37,42 @@ var (
 
 // tellPrivate tells of the files that look like keys before anything is packed: somebody may want to keep them here.
 func (t *trees) tellPrivate(ctx context.Context, opts Options) error {
+	watched := slices.DeleteFunc(slices.Clone(t.entries), func(e entry) bool { return !e.watch || !e.Regular() })
+	parts := slices.Collect(inParts(watched))
+	found := make([][]string, len(parts))
+	var looking sync.WaitGroup
+	for i, part := range parts {
+		looking.Go(func() { found[i] = privateAmong(ctx, part) })
+	}
+	if looking.Wait(); ctx.Err() != nil {
+		return ctx.Err()
+	}
+	for _, p := range slices.Concat(found...) {
+		opts.Private(p)
+	}
+	return nil
+}
+
+// privateAmong are the paths of those files that look like keys.
+func privateAmong(ctx context.Context, files []entry) (paths []string) {
+	var dir heldDir
+	defer dir.close()
 	head := make([]byte, privateHead)
-	for _, e := range t.entries {
-		if !e.watch || !e.Regular() {
-			continue
+	for _, e := range files {
+		if ctx.Err() != nil {
+			return nil
 		}
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		f, _, err := openRegular(e.root, e.name)
+		f, _, err := dir.openRegular(e.root, e.name)
 		if err != nil {
 			continue // it is said when the file is to be packed
 		}
 		n, _ := io.ReadFull(f, head) // what can be read tells enough
 		_ = f.Close()                // it was only read
 		if looksPrivate(e.Path, head[:n]) {
-			opts.Private(e.Path)
+			paths = append(paths, e.Path)
 		}
 	}
-	return nil
+	return paths
 }
 
 // looksPrivate says whether a file is likely to hold a key or a password, by its

@@ -8,8 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"runtime"
-	"slices"
 	"strings"
 	"syscall"
 
@@ -19,13 +17,7 @@ import (
 	"github.com/labmesh/labmesh/content"
 )
 
-const (
-	readAhead = 2 // chunks are fetched and checked before they are written
-
-	// To make a small file is work for a processor, not for the disk: several write a part of a tree each.
-	writersMax     = 4
-	partFilesLeast = 200
-)
+const readAhead = 2 // chunks are fetched and checked before they are written
 
 // Get reads the i-th chunk of a manifest, checked against its hash. It may use
 // buf, which is not in use. Several goroutines call it.
@@ -77,7 +69,7 @@ func Unpack(ctx context.Context, m *content.Manifest, dir string, lim content.Li
 		return fmt.Errorf("unpack: %w", err)
 	}
 	parts, ctx := errgroup.WithContext(ctx)
-	for part := range slices.Chunk(files, max(len(files)/min(writersMax, runtime.GOMAXPROCS(0))+1, partFilesLeast)) {
+	for part := range inParts(files) {
 		parts.Go(func() error {
 			return writeIn(dir, func(w *writer) error { return w.files(ctx, m, part, get) })
 		})
