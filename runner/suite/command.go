@@ -320,6 +320,8 @@ func (c *commandRun) judge(exit process.Exit, seen map[string]bool, err error) {
 		v.message = fmt.Sprintf("%s was ended: %s%s", c.called(), cmp.Or(c.late, "it took too long"), c.saidLast())
 	case exit.Signal != 0:
 		v.verdict, v.message = labmesh.TestCrashed, fmt.Sprintf("%s crashed: %s\n%s", c.called(), how, c.lastWords())
+	case errors.Is(err, fs.ErrNotExist) && strings.Contains(c.lastWords(), "</testsuite"):
+		v.message = fmt.Sprintf("%s wrote no report, but printed one: put %s where it takes the path for JUnit XML, or end it with >%[2]s\nit ended with %s", c.called(), junitHere, how)
 	case errors.Is(err, fs.ErrNotExist):
 		v.message = fmt.Sprintf("%s ended with %s and wrote no report: put %s where it takes the path for JUnit XML, or for a directory of such files%s", c.called(), how, junitHere, c.saidLast())
 	case err != nil:
