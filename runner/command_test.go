@@ -2,8 +2,11 @@ package runner_test
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -52,6 +55,27 @@ func TestCommandWithJUnit(t *testing.T) {
 			if tc.Framework != "junit" {
 				t.Errorf("%+v", tc)
 			}
+		}
+	}
+}
+
+func TestACommandWithACacheFindsEachChunkAtTheSamePlace(t *testing.T) {
+	t.Parallel()
+	b := newBed(t)
+	const tool = `#!/bin/sh
+echo "<testsuite><testcase name='a' file='$(pwd -P)/a.x'><failure message='$(pwd -P | cksum)'/></testcase></testsuite>" >$1
+exit 1
+`
+	for flag, same := range map[string]bool{"--cacheDirectory": true, "--other": false} {
+		var at [2]string
+		for i := range at {
+			a := b.attempt(t, map[string]string{"tool": tool}, suite.Config{Framework: suite.Command, Command: []string{"./tool", "{junit}", flag, "{files}"}, Files: []string{"a.x", "b.x"}})
+			work, named := a.Work(), filepath.Join(a.Dir, "named", "project") // as a worker has it
+			must.Do(t, errors.Join(os.Mkdir(filepath.Dir(named), 0o700), os.Rename(work, named), os.Symlink(named, work)))
+			at[i] = b.run(t, a).cases["a.x::a"].Message
+		}
+		if at[0] == "" || (at[0] == at[1]) != same {
+			t.Errorf("%s: %q", flag, at)
 		}
 	}
 }

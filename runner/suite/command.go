@@ -33,6 +33,7 @@ type commandRun struct {
 	*chunk
 	files   []string
 	report  string
+	place   string             // where it runs; "" for the work directory
 	kept    string             // the name that the report is kept by
 	name    string             // of the program
 	from    [2]int64           // where its output begins in the log, of stdout and stderr
@@ -45,26 +46,39 @@ type commandRun struct {
 }
 
 // command runs a chunk of a suite of any program that writes JUnit XML.
-func (c *chunk) command(ctx context.Context) (labmesh.Outcome, error) {
+func (c *chunk) command(ctx context.Context) (o labmesh.Outcome, err error) {
 	c.label = commandLabel
 	c.conf.Files = unique(c.conf.Files)
-	if !eachAlone(c.conf.Command) {
-		return c.commandOn(ctx, c.conf.Files, junitName)
+	var place string
+	if slices.ContainsFunc(c.conf.Command, namesCache) {
+		var leave func()
+		place, leave = c.a.Place()
+		c.dir.knownAs(place)
+		defer func() {
+			if !errors.Is(err, process.ErrDetached) {
+				leave()
+			}
+		}()
 	}
-	o := c.outcome(ctx)
+	if !eachAlone(c.conf.Command) {
+		return c.commandOn(ctx, place, c.conf.Files, junitName)
+	}
+	o = c.outcome(ctx)
 	for i, f := range c.conf.Files {
-		var err error
-		if o, err = c.commandOn(ctx, []string{f}, fmt.Sprintf("%d-%s", i+1, junitName)); err != nil || ctx.Err() != nil || c.halted {
+		if o, err = c.commandOn(ctx, place, []string{f}, fmt.Sprintf("%d-%s", i+1, junitName)); err != nil || ctx.Err() != nil || c.halted {
 			return o, err
 		}
 	}
 	return o, nil
 }
 
+// namesCache reports whether a word of a command speaks of a cache. Jest and others key theirs by the path of the project.
+func namesCache(word string) bool { return strings.Contains(strings.ToLower(word), "cache") }
+
 // commandOn runs the command on some of the chunk's files, with a report of this name.
-func (c *chunk) commandOn(ctx context.Context, files []string, report string) (labmesh.Outcome, error) {
+func (c *chunk) commandOn(ctx context.Context, place string, files []string, report string) (labmesh.Outcome, error) {
 	for name := report; ; name = "again-" + name {
-		r := commandRun{chunk: c, names: map[[2]string]int{}, seconds: map[string]float64{}, files: files, report: c.file(name), kept: report, bad: c.badCases()}
+		r := commandRun{chunk: c, names: map[[2]string]int{}, seconds: map[string]float64{}, files: files, place: place, report: c.file(name), kept: report, bad: c.badCases()}
 		if !c.await(ctx, name, nil) {
 			return r.unfinished(ctx), nil
 		}
@@ -96,7 +110,7 @@ func (c *commandRun) run(ctx context.Context) (labmesh.Outcome, error) {
 	args := expand(c.conf.Command, c.files, c.report)
 	c.name = args[0]
 	began := time.Now()
-	exit, err := c.within(ctx, caseTimeout(&c.conf)*time.Duration(max(len(c.files), 1)), worker.Program{Name: args[0], Args: args[1:]})
+	exit, err := c.within(ctx, caseTimeout(&c.conf)*time.Duration(max(len(c.files), 1)), worker.Program{Name: args[0], Args: args[1:], Dir: c.place})
 	switch why := c.notBegun(exit, err); {
 	case why != "" && c.amongOthers && c.verdicts() == 0:
 		c.halted = true
