@@ -39,9 +39,12 @@ func TestCommandWithJUnit(t *testing.T) {
 			"a.x b.x", "a.x:: failed\n", "Error: no module x\nnode:1", false},
 		"a directory of reports": {`mkdir $1; echo "<testsuite><testcase classname='A' name='x'/></testsuite>" >$1/TEST-A.xml; echo "<testsuite><testcase classname='B' name='y'><failure message='2, not 3'/></testcase></testsuite>" >$1/TEST-B.xml; exit 1`,
 			"pom.xml", "pom.xml::A::x passed\npom.xml::B::y failed\n", "2, not 3", false},
-		"a reason in the output": {`printf 'loading\nLoadError:\n  no such file\n0 examples\n'; exit 1`, "a.x", "a.x:: error\n", "LoadError: no such file\nthe command ended", false},
-		"neither file nor class": {`echo "<testsuite name='a_t'><testcase name='1'/></testsuite>" >$1`, "a.t b.t", "a_t::1 passed\n", "", true},
-		"no XML":                 {`echo hello >$1`, "a.x", "a.x:: error\n", "no JUnit XML", false},
+		"after the line of RSpec": {`printf 'Failure/Error: require "x"\n\nLoadError:\n  no such file\n'; exit 1`, "a.x", "a.x:: error\n", "LoadError: no such file\nthe command ended", false},
+		"too little coverage":     {`echo 'Line coverage (83%) is below the expected minimum coverage (90%).'; echo more; exit 2`, "a.x", "a.x:: error\n", "coverage (90%).\nthe command ended", false},
+		"by Jest":                 {`echo 'Jest: "global" coverage threshold for lines (90%) not met: 40%'; echo more; exit 1`, "a.x", "a.x:: error\n", "not met: 40%\nthe command ended", false},
+		"a reason in the output":  {`printf 'loading\nLoadError:\n  no such file\n0 examples\n'; exit 1`, "a.x", "a.x:: error\n", "LoadError: no such file\nthe command ended", false},
+		"neither file nor class":  {`echo "<testsuite name='a_t'><testcase name='1'/></testsuite>" >$1`, "a.t b.t", "a_t::1 passed\n", "", true},
+		"no XML":                  {`echo hello >$1`, "a.x", "a.x:: error\n", "no JUnit XML", false},
 	} {
 		got := b.run(t, b.attempt(t, nil, suite.Config{Framework: suite.Command, Command: []string{"sh", "-c", c.script, "sh", "{junit}", "{files}"}, Files: strings.Fields(c.files)}))
 		last := ""

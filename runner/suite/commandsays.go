@@ -23,14 +23,20 @@ func (c *commandRun) lastWords() string {
 func (c *commandRun) saidLast() string { return junit.LastWords + "\n" + c.lastWords() }
 
 // complaint is a line that says what is wrong, as Jest, interpreters and compilers write it. Ruby's goes on in the next.
-var complaint = regexp.MustCompile(`(?:Test suite failed to run|.*(?:Error|Exception|\berror|\bERROR)(?: ?\[\w+\]|\])?:)\s+.+`)
+// Or it says that coverage is too low.
+var complaint = regexp.MustCompile(`(?:Test suite failed to run|.*(?:Error|Exception|\berror|\bERROR)(?: ?\[\w+\]|\])?:)\s+.+` +
+	`|.*coverage\b.*(?:below the expected minimum|threshold .*not met).*`)
+
+// quotesSource is the line in which RSpec shows what has raised an error.
+var quotesSource = regexp.MustCompile(`Failure/Error:.*`)
 
 // reason is what this run first complained of, in a line; "" where nothing reads so.
 func (c *commandRun) reason() string {
 	const within, most = 64 << 10, 300
 	said := junit.Text(c.printedSince(output.Stderr, c.from[1], within) + "\n" + c.printedSince(output.Stdout, c.from[0], within)).Plain()
 	said = strings.Replace(said, "\nerror: Test failed\n", "\n", 1) // Deno ends so, whatever was wrong
-	return clip(strings.Join(strings.Fields(complaint.FindString(said)), " "), most)
+	found := cmp.Or(complaint.FindString(quotesSource.ReplaceAllString(said, "")), complaint.FindString(said))
+	return clip(strings.Join(strings.Fields(found), " "), most)
 }
 
 // mentions are the last lines that the command printed of a test, for reports that keep the reason to themselves.
