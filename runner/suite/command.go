@@ -19,12 +19,6 @@ import (
 	"github.com/labmesh/labmesh/worker"
 )
 
-// Limits on a command that is given none by its suite.
-const (
-	silentMax = 2 * time.Hour // in which it neither prints anything nor writes to its report
-	heardEach = time.Second   // between two looks at whether it did
-)
-
 // commandLabel is the framework in the records of a command.
 const commandLabel = "junit"
 
@@ -165,48 +159,6 @@ func (c *commandRun) portWasTaken(exit process.Exit) bool {
 		c.clashes(verdict{verdict: labmesh.TestError})
 	}
 	return c.clashed()
-}
-
-// within runs p for no longer than limit, or without one for as long as it says something now and then.
-func (c *commandRun) within(ctx context.Context, limit time.Duration, p worker.Program) (process.Exit, error) {
-	l := c.launch(ctx, p)
-	defer l.stop(nil)
-	end := func(why string) {
-		if c.late == "" {
-			c.late = why
-			l.stop(errKilled)
-		}
-	}
-	var over <-chan time.Time
-	if limit > 0 {
-		over = time.After(limit)
-	}
-	tick := time.NewTicker(heardEach)
-	defer tick.Stop()
-	heard, said := time.Now(), int64(-1)
-	for {
-		select {
-		case e := <-l.done:
-			return e.exit, e.err
-		case <-over:
-			end(fmt.Sprintf("it ran longer than %s", limit))
-		case now := <-tick.C:
-			if n := c.said(); n != said {
-				heard, said = now, n
-			} else if limit == 0 && now.Sub(heard) >= silentMax {
-				end(fmt.Sprintf("it said nothing for %s (--timeout gives it another time)", silentMax))
-			}
-		}
-	}
-}
-
-// said is how much the command has printed and written to its report.
-func (c *commandRun) said() int64 {
-	n := c.a.Output.Size(output.Stdout) + c.a.Output.Size(output.Stderr)
-	if info, err := os.Lstat(c.report); err == nil {
-		n += info.Size()
-	}
-	return n
 }
 
 // stopped is the outcome of a command that was not let run to its end.

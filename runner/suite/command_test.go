@@ -2,6 +2,7 @@ package suite
 
 import (
 	"context"
+	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -17,10 +18,16 @@ import (
 // mute is a machine whose programs say something for a time, and never end by themselves.
 type mute struct {
 	Machine
-	says time.Duration
+	says   time.Duration
+	report string // that they write to the path in their last argument
 }
 
-func (m mute) Launch(ctx context.Context, a worker.Attempt, _ worker.Program) (process.Exit, error) {
+func (m mute) Launch(ctx context.Context, a worker.Attempt, p worker.Program) (process.Exit, error) {
+	if m.report != "" {
+		if err := os.WriteFile(p.Args[len(p.Args)-1], []byte(m.report), 0o600); err != nil {
+			return process.Exit{}, err
+		}
+	}
 	for began := time.Now(); time.Since(began) < m.says; time.Sleep(time.Hour) {
 		a.Output.Write("stdout", []byte("still there\n"))
 	}
@@ -53,6 +60,32 @@ func TestACommandEnds(t *testing.T) {
 			}
 			if last := (*cases)[len(*cases)-1]; len(*cases) != len(c.conf.Files) || last.Verdict != labmesh.TestTimeout || !strings.Contains(last.Message, c.want) {
 				t.Errorf("%s: %+v", name, *cases)
+			}
+		})
+	}
+}
+
+func TestJestAndMochaEndSoonAfterTheirReport(t *testing.T) {
+	t.Parallel()
+	const begun = `<testsuite><testcase name="one"/>`
+	for _, c := range []struct {
+		program, report string
+		timeout         float64
+		after           time.Duration
+	}{
+		{"jest", begun + "</testsuite>", 0, lingerMax}, {"node_modules/.bin/mocha", begun + "</testsuite>", 0, lingerMax}, {"jest", begun + "</testsuite>", 600, 10 * time.Minute},
+		{"mocha", begun, 0, silentMax}, {"mocha", " ", 0, silentMax}, {"jest", "", 0, silentMax}, {"majestic", begun + "</testsuite>", 0, silentMax},
+	} {
+		dir := t.TempDir()
+		synctest.Test(t, func(t *testing.T) {
+			ch, cases := quietIn(t, dir, Config{Command: []string{c.program, "{files}", "{junit}"}, Files: []string{"a"}, CaseTimeout: c.timeout})
+			must.Do(t, ch.a.Share(ownDir))
+			ch.m, ch.starts = mute{report: c.report}, starts{}
+			began := time.Now()
+			must.Get(ch.command(t.Context()))(t)
+			last := (*cases)[len(*cases)-1]
+			if took := time.Since(began).Round(time.Minute); took != c.after || last.Verdict != labmesh.TestTimeout || strings.Contains(last.Message, "--forceExit") != (c.after == lingerMax) {
+				t.Errorf("%+v: after %s, %+v", c, took, *cases)
 			}
 		})
 	}
