@@ -54,6 +54,7 @@ func (p *page) partial(faults []suite.Fault) {
 
 var (
 	lowCoverage = regexp.MustCompile(`(?i)coverage\b.*\b(threshold|minimum)|required test coverage`)
+	foundNone   = regexp.MustCompile(`^(Error: )?No test(s| files) found`)
 	setsUp      = regexp.MustCompile(`(?i)set-?up|hook|before|bootstrap|global|\binit`)
 	notSetUp    = regexp.MustCompile(`is not defined|uninitialized constant`)
 )
@@ -67,6 +68,10 @@ func (p *page) partialCommand(faults []suite.Fault) {
 		return f.Cases[0].Verdict == labmesh.TestError && lowCoverage.MatchString(f.Cases[0].Last().Message)
 	}) {
 		p.advise("each run of the command has measured the coverage of its own files. A command without {files} or {file} runs once")
+		return
+	}
+	if at := slices.IndexFunc(faults, func(f suite.Fault) bool { return foundNone.MatchString(f.Reason) }); at >= 0 && p.rep.Counts.Passed > 0 {
+		p.advise("the command found no tests in " + printable(faults[at].Cases[0].Case.File) + ". If its configuration or a filter leaves that file out, do not name it")
 		return
 	}
 	for i := range p.rep.Results {
