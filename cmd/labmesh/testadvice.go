@@ -61,17 +61,21 @@ var (
 
 // partialCommand says what helps where a command may have missed the files that its other runs had.
 func (p *page) partialCommand(faults []suite.Fault) {
-	if p.rep.Framework != suiterun.Command || len(p.rep.Ran) < 2 {
+	if p.rep.Framework != suiterun.Command {
+		return
+	}
+	if at := slices.IndexFunc(faults, func(f suite.Fault) bool { return foundNone.MatchString(f.Reason) }); at >= 0 {
+		p.advise("the command found no tests in " + printable(faults[at].Cases[0].Case.File) + ". If its configuration or a filter leaves that file out, do not name it. " +
+			"A pattern such as /lib/ may match the data dir of the worker: begin it with <rootDir>")
+		return
+	}
+	if len(p.rep.Ran) < 2 {
 		return
 	}
 	if slices.ContainsFunc(faults, func(f suite.Fault) bool {
 		return f.Cases[0].Verdict == labmesh.TestError && lowCoverage.MatchString(f.Cases[0].Last().Message)
 	}) {
 		p.advise("each run of the command has measured the coverage of its own files. A command without {files} or {file} runs once")
-		return
-	}
-	if at := slices.IndexFunc(faults, func(f suite.Fault) bool { return foundNone.MatchString(f.Reason) }); at >= 0 && p.rep.Counts.Passed > 0 {
-		p.advise("the command found no tests in " + printable(faults[at].Cases[0].Case.File) + ". If its configuration or a filter leaves that file out, do not name it")
 		return
 	}
 	for i := range p.rep.Results {

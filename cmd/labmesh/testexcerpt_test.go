@@ -99,9 +99,9 @@ func TestACommandThatMissesItsOtherFilesHasAHint(t *testing.T) {
 		{"test/common.js", "one", labmesh.TestError, `Jest: "global" coverage threshold for lines (90%) not met: 40%`, 2, "runs once"},
 		{"test/common.js", "two", labmesh.TestError, `Jest: "global" coverage threshold for lines (90%) not met: 40%`, 1, ""},
 		{"test/common.js", "one", labmesh.TestFailed, "coverage has no minimum", 2, ""},
-		{"test/common.js", "one", labmesh.TestError, "No tests found, exiting with code 1", 2, "found no tests in test/a.js"},
+		{"test/common.js", "one", labmesh.TestError, "No tests found, exiting with code 1", 1, "found no tests in test/a.js"},
 	} {
-		p := page{a: &app{noColor: true}, rep: &suiterun.Report{Framework: suiterun.Command, Counts: suite.Counts{Passed: 1}, Ran: make([]suiterun.Ran, c.ran)}}
+		p := page{a: &app{noColor: true}, rep: &suiterun.Report{Framework: suiterun.Command, Ran: make([]suiterun.Ran, c.ran)}}
 		p.rep.Results = []suite.Result{ended(c.empty, labmesh.TestSkipped, c.in, ""), ended("test/a.js::a", c.verdict, "two", c.message)}
 		if p.partialCommand(suite.Faults(p.rep.Results, (*suite.Result).Bad)); !strings.Contains(p.String(), c.want) || c.want == "" && p.Len() > 0 {
 			t.Errorf("%+v: %q", c, p.String())
