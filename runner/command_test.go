@@ -43,6 +43,7 @@ func TestCommandWithJUnit(t *testing.T) {
 		"too little coverage":     {`echo 'Line coverage (83%) is below the expected minimum coverage (90%).'; echo more; exit 2`, "a.x", "a.x:: error\n", "coverage (90%).\nthe command ended", false},
 		"by Jest":                 {`echo 'Jest: "global" coverage threshold for lines (90%) not met: 40%'; echo more; exit 1`, "a.x", "a.x:: error\n", "not met: 40%\nthe command ended", false},
 		"no tests for Vitest":     {`echo 'RUN v3'; echo 'No test files found, exiting with code 1'; echo filter: a.x; exit 1`, "a.x", "a.x:: error\n", "found, exiting with code 1\nthe command ended", false},
+		"of R":                    {`printf 'Error in parse(con) : \n  a.R:2:0: unexpected end\nExecution halted\n' >&2; exit 1`, "a.x", "a.x:: error\n", "Error in parse(con) : a.R:2:0: unexpected end\nthe command ended", false},
 		"a reason in the output":  {`printf 'loading\nLoadError:\n  no such file\n0 examples\n'; exit 1`, "a.x", "a.x:: error\n", "LoadError: no such file\nthe command ended", false},
 		"neither file nor class":  {`echo "<testsuite name='a_t'><testcase name='1'/></testsuite>" >$1`, "a.t b.t", "a_t::1 passed\n", "", true},
 		"no XML":                  {`echo hello >$1`, "a.x", "a.x:: error\n", "no JUnit XML", false},

@@ -22,9 +22,9 @@ func (c *commandRun) lastWords() string {
 // saidLast follows a line that says how this run ended.
 func (c *commandRun) saidLast() string { return junit.LastWords + "\n" + c.lastWords() }
 
-// complaint is a line that says what is wrong, as Jest, interpreters and compilers write it. Ruby's goes on in the next.
+// complaint is a line that says what is wrong, as Jest, interpreters and compilers write it. Those of Ruby and R go on in the next.
 // Or it says that coverage is too low, or that there are no tests.
-var complaint = regexp.MustCompile(`(?:Test suite failed to run|.*(?:Error|Exception|\berror|\bERROR)(?: ?\[\w+\]|\])?:)\s+.+` +
+var complaint = regexp.MustCompile(`(?:Test suite failed to run|Error in .*\) :|.*(?:Error|Exception|\berror|\bERROR)(?: ?\[\w+\]|\])?:)\s+.+` +
 	`|.*coverage\b.*(?:below the expected minimum|threshold .*not met).*|No test(?:s| files) found.*`)
 
 // quotesSource is the line in which RSpec shows what has raised an error.
