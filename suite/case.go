@@ -111,6 +111,9 @@ type Options struct {
 	OneByOne bool
 	// Batched says that it is run once for all files of a chunk. The time of each has a part of that start.
 	Batched bool
+	// Wider says that it may run files that it is not given, and that its report has each test under the file that was run. Other
+	// reports may name the file that defines a test, and tests of one name there may be several.
+	Wider bool
 	// Divisible says that chunks under way can give back cases that they have not begun.
 	Divisible bool
 

@@ -33,7 +33,7 @@ type report struct {
 
 // apart gives a test another name where one of another chunk has its own. Of files that are run as one a report may not say
 // which a test is of; then those of all files may be called the same, and are not tries of one test. It reports whether the
-// test is of a file of the suite that the chunk was not given: that is the same test, whoever runs it.
+// test is of a file of the suite that the chunk was not given: that is the same test, whoever runs it. See [Options.Wider].
 func (v *verdicts) apart(c *chunk, src Source, tc *labmesh.TestCase) (uncalled bool) {
 	if len(c.items) == 0 || !c.items[0].Case.Whole {
 		return false
@@ -41,7 +41,7 @@ func (v *verdicts) apart(c *chunk, src Source, tc *labmesh.TestCase) (uncalled b
 	told, file := report{test: work(tc.File, tc.Name, tc.Params)}, path.Clean(tc.File)
 	if !slices.ContainsFunc(c.items, func(it *item) bool { return path.Clean(it.Case.File) == file }) {
 		of := v.byWork[work(file, "", "")]
-		if uncalled = of != nil && of.Case.Whole; !uncalled {
+		if uncalled = v.opts.Wider && of != nil && of.Case.Whole; !uncalled {
 			told.task = cmp.Or(c.items[0].first, src.Task)
 		}
 	}

@@ -237,6 +237,7 @@ func TestACommandThatRunsMoreFilesThanItIsGiven(t *testing.T) {
 		"in quarantine":       {opts: suite.Options{Quarantined: func(id string) bool { return id == "f.py::a" }}, chunks: []string{"a:failed", "a:failed"}, want: suite.Counts{Total: 1, Failed: 1, Quarantined: 1}},
 	} {
 		files := []suite.Case{{ID: "f.py", File: "f.py", Whole: true, Seconds: 100}, {ID: "g.py", File: "g.py", Whole: true, Seconds: 100}}
+		c.opts.Wider = true
 		if got, _ := played(t, files, c.opts, "junit", c.chunks...); got != c.want {
 			t.Errorf("%s: %+v", name, got)
 		}

@@ -147,6 +147,7 @@ func (r *runner) all(ctx context.Context) error {
 		Divisible:   r.cfg.Framework == Pytest || r.cfg.Framework == Unittest,
 		OneByOne:    r.cfg.commandHas("{file}"),
 		Batched:     r.cfg.commandHas("{files}"),
+		Wider:       slices.ContainsFunc(r.cfg.Command, runsWider.MatchString),
 		Collection:  r.collector.took.Seconds(),
 		Start:       start,
 		Wanted:      wanted,

@@ -3,6 +3,7 @@ package run
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -127,6 +128,9 @@ func (c *Config) taskID(name string) labmesh.TaskID {
 	}
 	return labmesh.TaskID(api.SuiteTaskPrefix + c.ID + "-" + name)
 }
+
+// runsWider names the programs that take files as patterns, or add those of their configuration.
+var runsWider = regexp.MustCompile(`\b(mocha|vitest|jest)\b`)
 
 // commandHas reports whether the command has a placeholder.
 func (c *Config) commandHas(placeholder string) bool {
