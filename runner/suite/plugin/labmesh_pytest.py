@@ -26,6 +26,7 @@ sys.path.insert(0, HERE)
 from labmesh_capture import CAPTURE_MAX, bound_capture, name_capture
 from labmesh_exit import leave, note_threads
 from labmesh_order import Order, tear_down
+from labmesh_progress import gather_dots
 from labmesh_reports import final, judge, properties, reason, sections, subtest
 from labmesh_seat import Seat, feeds_workers, leave_unspread, shown
 from labmesh_shared import excuses, fixture_line, shared_by, stints, takes_down
@@ -90,6 +91,7 @@ class Plugin:
 
     def pytest_sessionstart(self, session):
         self.helpers.dump_on_crash(self.stack)
+        gather_dots(session.config, self.helpers.clock)
 
     def pytest_sessionfinish(self, session):
         """The summary is to have what plugins add. Pytest's own part of it was printed: each failure as it came."""
