@@ -1,11 +1,8 @@
 package runner_test
 
 import (
-	"os"
-	"path/filepath"
 	"testing"
 
-	"github.com/labmesh/labmesh/internal/must"
 	"github.com/labmesh/labmesh/runner/suite"
 )
 
@@ -76,11 +73,7 @@ func TestLateSourcesHideNoModule(t *testing.T) {
 	tree := map[string]string{"test_a.py": findsBoth, "src/types.py": "", "src/calendar.py": "", "src/extra.py": "",
 		"src/space/part.py": "OF = 'project'", "src/theirs.py": "OF = 'project'", "src/mine/__init__.py": "OF = 'project'"}
 	b := newBed(t)
-	site := t.TempDir()
-	must.Do(t, os.Mkdir(filepath.Join(site, "space"), 0o755))
-	for _, name := range []string{"theirs.py", "mine.py", "space/part.py"} {
-		must.Do(t, os.WriteFile(filepath.Join(site, name), []byte("OF = 'worker'"), 0o644))
-	}
+	site := siteOf(t, map[string]string{"theirs.py": "OF = 'worker'", "mine.py": "OF = 'worker'", "space/part.py": "OF = 'worker'"})
 	for _, f := range []suite.Framework{suite.Pytest, suite.Unittest} {
 		a := b.attempt(t, tree, suite.Config{Framework: f, Paths: ids("test_a.py"), Share: &suite.Share{Parts: 1}})
 		a.Task.Spec.Env = map[string]string{"PYTHONPATH": "src:" + site, "MESH_TEST_LATE": `[{"dir": "src", "yields": ["calendar", "theirs", "types"], "guessed": true}, {"dir": "ignored", "yields": ["a"]}]`}

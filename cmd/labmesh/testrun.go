@@ -106,6 +106,11 @@ func (r *testRun) settle(ctx context.Context, cfg *suiterun.Config, project *det
 	for _, name := range project.Built {
 		a.note("labmesh: %s is installed here with compiled modules, so each worker tests what it has installed; --env PYTHONPATH=DIR takes the sources", printable(name))
 	}
+	for _, d := range project.Installed.Distributions {
+		if d.Hooked {
+			a.note("labmesh: %s is built by its editable install, and each worker needs such a one: its Python files are those that are sent, its compiled modules and package data those of that worker", d.Name)
+		}
+	}
 	r.here = equipment{programs: filepath.SplitList(a.getenv("PATH")), modules: project.Packages}
 	r.stays = func(name string) bool { return staysHere(a, &cfg.Task, name) }
 	r.noteTools(&cfg.Task)

@@ -29,6 +29,8 @@ type Distribution struct {
 	EntryPoints string `json:"entry_points"`
 	// Scripts are the files of the root that the installation has copied to the PATH.
 	Scripts []string `json:"scripts,omitempty"`
+	// Hooked says that an import hook brings it modules that were compiled outside of its sources.
+	Hooked bool `json:"-"`
 }
 
 var (
@@ -37,6 +39,8 @@ var (
 	plainWord = regexp.MustCompile(`^\w[\w.+!-]*$`)
 	// onPath matches the programs in the list of installed files.
 	onPath = regexp.MustCompile(`(?m)^(?:\.\./)+bin/(\w[\w.+-]*),`)
+	// importHook matches there the module of such a hook, as meson-python and scikit-build-core call it, and not as setuptools does.
+	importHook = regexp.MustCompile(`(?m)^_(?:[^\W_]\w*_)?editable\w*\.py,`)
 	// fileWord matches what may be a path in the configuration of a project.
 	fileWord = regexp.MustCompile(`[\w./+-]+`)
 )
@@ -53,6 +57,7 @@ func installedFrom(root string, tests, path []string) (all []Distribution) {
 			if from := cameFrom(at, root, tests); from != "" {
 				d = readDistribution(at, "METADATA")
 				d.Scripts = scriptsOf(at, root, from)
+				d.Hooked = importHook.MatchString(headOf(at, "RECORD")) && !strings.Contains(headOf(at, "WHEEL"), "-none-any")
 			} else if filepath.Ext(at) == ".egg-info" && isSource(root, dir) {
 				d = readDistribution(at, "PKG-INFO")
 			}

@@ -35,12 +35,32 @@ func TestDistributionsOfTheProjectAreFound(t *testing.T) {
 		files[d.name+"-1.dist-info/METADATA"] = "Name: " + d.name + "\nClassifier: long\nVersion: 1\n\nName: in the description\n"
 	}
 	want := []Distribution{
-		{"dev", "1", "Name: dev\nVersion: 1\n", "[pytest11]\n", []string{"libs/one/bin/globbed", "libs/one/tools/run.sh"}},
-		{"whole", "1", "Name: whole\nVersion: 1\n", "", nil},
-		{"old", "2", "Name: old\nVersion: 2\n", "", nil},
+		{"dev", "1", "Name: dev\nVersion: 1\n", "[pytest11]\n", []string{"libs/one/bin/globbed", "libs/one/tools/run.sh"}, false},
+		{"whole", "1", "Name: whole\nVersion: 1\n", "", nil, false},
+		{"old", "2", "Name: old\nVersion: 2\n", "", nil, false},
 	}
 	if got := installedFrom(root, []string{"app/test_a.py::A"}, []string{tree(t, files), filepath.Join(root, "src"), filepath.Join(root, "env/lib/python3.12")}); !reflect.DeepEqual(got, want) {
-		t.Errorf("%q", got)
+		t.Errorf("%+v", got)
+	}
+}
+
+func TestAnImportHookThatBringsCompiledModulesIsSeen(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	for _, c := range []struct {
+		module, tag string
+		want        bool
+	}{
+		{"_a_b_editable_loader.py", "cp313-cp313-linux_x86_64", true},
+		{"_editable_skbc_a.py", "cp312-abi3-linux_x86_64", true},
+		{"_a_editable_loader.py", "py3-none-any", false},
+		{"__editable___a_1_finder.py", "cp313-cp313-linux_x86_64", false},
+	} {
+		site := tree(t, map[string]string{"a-1.dist-info/METADATA": "Name: a\nVersion: 1\n", "a-1.dist-info/RECORD": "a.pth,,\n" + c.module + ",,\n", "a-1.dist-info/WHEEL": "Tag: " + c.tag,
+			"a-1.dist-info/direct_url.json": `{"url": "` + (&url.URL{Scheme: "file", Path: root}).String() + `", "dir_info": {"editable": true}}`})
+		if got := installedFrom(root, nil, []string{site}); len(got) != 1 || got[0].Hooked != c.want {
+			t.Errorf("%+v: %+v", c, got)
+		}
 	}
 }
 

@@ -338,7 +338,7 @@ func TestAnEggInfoCountsWhereTheCommandIsTyped(t *testing.T) {
 	p := Suite{Root: tree(t, map[string]string{"tool.egg-info/PKG-INFO": "Name: tool\nVersion: 1\n"}), Framework: "pytest", Paths: []string{"."}}
 	t.Chdir(p.Root)
 	if got := p.Project(t.Context()).Installed.Distributions; len(got) != 1 || got[0].Name != "tool" {
-		t.Errorf("%q", got)
+		t.Errorf("%+v", got)
 	}
 }
 

@@ -8,6 +8,7 @@ from functools import wraps
 from importlib.machinery import PathFinder
 from importlib.util import spec_from_file_location
 
+from labmesh_editable import take_from
 from labmesh_events import here, unlisted, unseen
 
 TYPE_CHECKING = False  # unittest starts sooner without typing
@@ -175,6 +176,16 @@ def put_last(directory: str, yields: "list[str]", links: str) -> None:
     put_first("PYTHONPATH", links)
 
 
+def join_namespaces(sources: "list[str]") -> None:
+    """Puts the sources first in the namespace packages that an old *-nspkg.pth has made as Python started, without running them."""
+    for name, module in list(sys.modules.items()):
+        has = getattr(module, "__dict__", {})
+        if "__path__" in has and "__builtins__" not in has:
+            mine = [at for at in (os.path.join(source, *name.split(".")) for source in sources) if os.path.isdir(at)]
+            if mine:
+                has["__path__"] = mine + [at for at in has["__path__"] if at not in mine]
+
+
 def install(plan: dict) -> None:
     """Installs what this machine lacks of the project, for this interpreter and what it starts. cmd/labmesh/detect finds that."""
     site = os.path.join(os.path.dirname(plan["events"]), "installed")
@@ -188,16 +199,20 @@ def install(plan: dict) -> None:
     lacking = [d for d in given.get("distributions", ()) if not is_installed(d["name"], d["version"])]
     sources = [at for at in os.environ.get("PYTHONPATH", "").split(os.pathsep) if at]
     path = [site, *sources, here]
+    join_namespaces([at for at in sys.path if os.path.join(at, "").startswith(os.path.join(here, ""))])
     for d in lacking:
         info = os.path.join(site, "%s-%s.dist-info" % (normal(d["name"]), os.path.basename(d["version"])))
         write(os.path.join(info, "METADATA"), d["metadata"].encode())
         write(os.path.join(info, "entry_points.txt"), d["entry_points"].encode())
         for name, content in programs(d, path).items():
             write(os.path.join(site, "bin", name), content, 0o755)
-    if lacking or packages:
+    stand_ins = take_from(here)
+    for name, content in stand_ins.items():
+        write(os.path.join(site, name), content)
+    if lacking or packages or stand_ins:
         sys.path.insert(1, site)
         put_first("PYTHONPATH", site)
         put_first("PATH", os.path.join(site, "bin"))
-    if given:
+    if given or stand_ins:
         with contextlib.suppress(AttributeError, ImportError):  # the suite has a module of its own in place of one that subprocess needs
             keep_in_children(overlay(site + ".env", [site, *(sources or [here])]), os.environ.get("PYTHONPATH", ""))
