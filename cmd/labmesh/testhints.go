@@ -33,6 +33,9 @@ var (
 	gitSaid   = regexp.MustCompile(`\bgit\b.*(exit status|exit code|returncode=) ?128|fatal: (bad object|unable to read [0-9a-f]{40})`) // as where there is no repository, or its outline
 )
 
+// moduleEnd is what the file of a compiled module has after its name.
+var moduleEnd = regexp.MustCompile(`(\.(cpython-|pypy|abi3)[\w-]*)?\.so$`)
+
 // settingsModule is how a manage.py names the settings of Django.
 var settingsModule = regexp.MustCompile(`DJANGO_SETTINGS_MODULE["'],\s*["']([\w.]+)["']`)
 
@@ -159,7 +162,7 @@ func (h *hinter) installed(message string) []string {
 func (h *hinter) module(message string) []string {
 	for _, m := range noModule.FindAllStringSubmatch(message, -1) {
 		switch dir := holds(h.ship.root, m[1]); {
-		case dir == "" || present(h.ship.root, filepath.Join(dir, m[1], strings.ReplaceAll(m[2], ".", "/"))) == "":
+		case dir == "" || m[2] != "" && present(h.ship.root, filepath.Join(dir, m[1], strings.ReplaceAll(m[2], ".", "/"))) == "":
 		case within(dir, h.ship.leftOut):
 			return []string{m[1] + " is in " + printable(dir) + ": " + h.ship.bring(dir)}
 		case len(h.sent) > 0 && !within(dir, h.sent):
@@ -237,7 +240,7 @@ func holds(root, module string) (found string) {
 			return nil
 		case looked > modulesLooked:
 			return filepath.SkipAll
-		case d.Name() == module && (strings.Contains(module, ".so") || hasPython(at)) || d.Name() == module+".py" && !d.IsDir():
+		case d.Name() == module && (strings.Contains(module, ".so") || hasPython(at)) || moduleEnd.ReplaceAllString(d.Name(), ".py") == module+".py" && !d.IsDir():
 			if found = filepath.ToSlash(filepath.Dir(rel)); found == "." {
 				found = ""
 			}

@@ -14,15 +14,16 @@ import (
 // leftShown is how many paths that stay here are named for each reason.
 const leftShown = 3
 
-// noteDifferences says what the tests will find otherwise than here: a suite could pass that fails here. Built went along though ignored.
-func (r *testRun) noteDifferences(built []string, uses detect.Uses) {
+// noteDifferences says what the tests will find otherwise than here: a suite could pass that fails here. Built went along though ignored,
+// and sources are on the path of Python.
+func (r *testRun) noteDifferences(built, sources []string, uses detect.Uses) {
 	a, p := r.a, &r.p
 	r.noteUnspread(uses.Variables)
 	read := slices.DeleteFunc(uses.Variables, func(v detect.Use) bool { return !r.stays(v.Name) })
 	for _, v := range read[:min(len(read), missingShown)] {
 		a.note("labmesh: %s reads a variable: %s", printable(v.File), bringVariable(v.Name))
 	}
-	r.noteLeftOut(uses.Paths)
+	r.noteLeftOut(uses.Paths, built, sources)
 	r.noteRewritten()
 	if at := slices.IndexFunc(built, func(name string) bool { return path.Ext(name) == ".so" }); at >= 0 {
 		a.note("labmesh: %s and the like go along as they were compiled here: a worker with another Python or processor cannot import them", printable(built[at]))
@@ -58,7 +59,7 @@ func (r *testRun) noteNamed(named []detect.Use) {
 }
 
 // noteLeftOut names files that stay here, and that the tests or their framework would read.
-func (r *testRun) noteLeftOut(named []detect.Use) {
+func (r *testRun) noteLeftOut(named []detect.Use, built, sources []string) {
 	left, ship := r.p.Without(r.f.ship.leftOut), &r.f.ship
 	var said []string
 	say := func(why, name string) {
@@ -79,7 +80,20 @@ func (r *testRun) noteLeftOut(named []detect.Use) {
 	if name := left.Data(); name != "" && len(tests) == 0 {
 		say("tests that are made from files may be missing", name)
 	}
+	for _, dir := range left.Searched(sources) {
+		say("Python finds modules in a directory that stays here", dir)
+	}
 	read, missed := left.Read(), left.Missed(named)
+	for _, name := range built {
+		if target := ship.linkedTo(name); target != "" {
+			read = append(read, target)
+		}
+	}
+	for _, use := range named {
+		if target := ship.linkedTo(use.Name); target != "" && !within(use.Name, ship.leftOut) {
+			missed = append(missed, detect.Use{Name: target, File: use.File})
+		}
+	}
 	slices.SortFunc(read, func(a, b string) int { return cmp.Or(cmp.Compare(path.Ext(a), path.Ext(b)), cmp.Compare(a, b)) })
 	read = slices.CompactFunc(read, func(a, b string) bool { // its line has a pattern for them
 		return len(read) > leftShown && path.Ext(a) == path.Ext(b)

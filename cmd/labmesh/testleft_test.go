@@ -4,6 +4,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -40,6 +41,7 @@ func TestWhatTestsWouldMissIsNamedBeforeTheyRun(t *testing.T) {
 		{"test_a.py", "def flag(name): return os.getenv(name)\nflag('RUN_SLOW')", "x", "", "--env RUN_SLOW"},
 		{"test_a.py", "", ".coveragerc", ".coveragerc", "--include .coveragerc"},
 		{"test_a.py", "", ".coveragerc.toml", ".coveragerc.toml", "--include .coveragerc.toml"},
+		{"pytest.ini", "[pytest]\npythonpath = . build/py gone", "build/py/a.so", "build/", "--include build/py"},
 		{"a.go", "", "go.work", "go.work", "--include go.work"},
 		{"a.go", "", "../go.work", "", "go.work is above"},
 		{"a.go", "", "vendor/modules.txt", "vendor/", "--include vendor/"},
@@ -56,10 +58,23 @@ func TestWhatTestsWouldMissIsNamedBeforeTheyRun(t *testing.T) {
 		}
 		root := filepath.Join(tree(t, map[string]string{"r/" + c.file: c.text, "r/" + c.there: ""}), "r")
 		r, notes := runOf(root, framework, map[string]string{"BACKEND": "x", "EDITOR": "vi", "RUN_SLOW": "1"}, strings.Fields(c.leftOut)...)
-		r.noteDifferences(nil, r.p.Uses())
+		r.noteDifferences(nil, nil, r.p.Uses())
 		if got := notes.String(); !strings.Contains(got, c.want) || strings.Count(got, "\n") != min(len(c.want), 1) {
 			t.Errorf("%+v: %q", c, got)
 		}
+	}
+}
+
+func TestWhatALinkOrThePathOfPythonLeadsToIsNamedBeforeTestsRun(t *testing.T) {
+	t.Parallel()
+	root := tree(t, map[string]string{"test_a.py": `skipif(not exists("data/a.csv"))`, "cache/a.csv": "", "out/c.abi3.so": "", "pk/__init__.py": "", "gen/a.py": "", "src/a.py": ""})
+	for link, target := range map[string]string{"data": "cache", "pk/c.abi3.so": "../out/c.abi3.so"} {
+		must.Do(t, os.Symlink(target, filepath.Join(root, link)))
+	}
+	r, notes := runOf(root, suiterun.Pytest, nil, "cache/", "out/", "gen/")
+	r.noteDifferences([]string{"pk/c.abi3.so"}, []string{"src", "gen", "out/__editable__.a"}, r.p.Uses())
+	if got := regexp.MustCompile(`--include (.*)`).FindAllString(notes.String(), -1); strings.Join(got, " ") != "--include gen --include out/c.abi3.so --include cache/a.csv" {
+		t.Error(notes)
 	}
 }
 
@@ -115,29 +130,30 @@ func TestASkipForWhatThisMachineHasGetsAHint(t *testing.T) {
 func TestHintsNameAFlagThatHelps(t *testing.T) {
 	t.Parallel()
 	root := tree(t, map[string]string{"go.mod": "module ex.org/m\n", "gen/a.go": "", "logs/a.log": "", ".git/objects/a": "",
-		"my a[1].pt": "", "data/1.csv": "", "data/2.csv": "", "data/3.csv": "", "gen/lib/ext.py": "", "gen/lib/libq.so.1": "", "gen/b.js": "", "gen/B.pm": "", "gen/ref.db": "", "libr.a": ""})
+		"my a[1].pt": "", "data/1.csv": "", "data/2.csv": "", "data/3.csv": "", "gen/lib/ext.py": "", "gen/py/core.cpython-313-x86_64-linux-gnu.so": "", "gen/lib/libq.so.1": "", "gen/b.js": "", "gen/B.pm": "", "gen/ref.db": "", "libr.a": ""})
 	for link, target := range map[string]string{"sent.go": "gen/a.go", "kept.go": "gen/a.go", "away": t.TempDir()} {
 		must.Do(t, os.Symlink(target, filepath.Join(root, link)))
 	}
 	for message, want := range map[string]string{
-		"can't open file 'my a[1].pt'":                                                     `--include 'my\ a\[1].pt'`,
-		"a_test.go:3: open ../../my a[1].pt: no such file or directory":                    `--include 'my\ a\[1].pt'`,
-		"E    +    where is_file = PosixPath('gen/a.go').is_file":                          "--include gen/a.go",
-		"data/1.csv not found.":                                                            "--include data/1.csv, or with 2 more like it: --include 'data/*.csv'",
-		"sent.go not found":                                                                ": --include gen/a.go",
-		"kept.go not found":                                                                "--include kept.go --include gen/a.go",
-		"away not found":                                                                   "--include away/",
-		"No module named 'ext'":                                                            "--include gen/lib",
-		"No module named 'torch'":                                                          "--requirements installs it on the workers",
-		"FileNotFoundError: No such file or directory: '/usr'":                             "by --tag",
-		"t: libq.so.1: cannot open shared object file":                                     "--include 'gen/lib/*.so*' --env MESH_TEST_LD_LIBRARY_PATH=gen/lib:...",
-		"Can't locate gen/B.pm in @INC":                                                    "--include gen/B.pm",
-		"E   sqlite3.OperationalError: no such table: t":                                   "--include gen/ref.db",
-		"ld: cannot find -lr":                                                              "--include libr.a",
-		"Cannot find module '../gen/b'":                                                    "--include gen/b.js",
-		"no required module provides package ex.org/m/gen; to add it:":                     "--include gen",
-		"No such file or directory: 'logs/b.log'":                                          "--include 'logs/*'",
-		"No such file or directory: '.git/objects'":                                        "--include .git",
+		"can't open file 'my a[1].pt'":                                  `--include 'my\ a\[1].pt'`,
+		"a_test.go:3: open ../../my a[1].pt: no such file or directory": `--include 'my\ a\[1].pt'`,
+		"E    +    where is_file = PosixPath('gen/a.go').is_file":       "--include gen/a.go",
+		"data/1.csv not found.":                                         "--include data/1.csv, or with 2 more like it: --include 'data/*.csv'",
+		"sent.go not found":                                             ": --include gen/a.go",
+		"kept.go not found":                                             "--include kept.go --include gen/a.go",
+		"away not found":                                                "--include away/",
+		"No module named 'ext'":                                         "--include gen/lib",
+		"No module named 'core'":                                        "--include gen/py",
+		"No module named 'torch'":                                       "--requirements installs it on the workers",
+		"FileNotFoundError: No such file or directory: '/usr'":          "by --tag",
+		"t: libq.so.1: cannot open shared object file":                  "--include 'gen/lib/*.so*' --env MESH_TEST_LD_LIBRARY_PATH=gen/lib:...",
+		"Can't locate gen/B.pm in @INC":                                 "--include gen/B.pm",
+		"E   sqlite3.OperationalError: no such table: t":                "--include gen/ref.db",
+		"ld: cannot find -lr":                                           "--include libr.a",
+		"Cannot find module '../gen/b'":                                 "--include gen/b.js",
+		"no required module provides package ex.org/m/gen; to add it:":  "--include gen",
+		"No such file or directory: 'logs/b.log'":                       "--include 'logs/*'",
+		"No such file or directory: '.git/objects'":                     "--include .git",
 		"'git commit' returned non-zero exit status 128.\n git config --global user.email": "git config --system",
 	} {
 		h := hinter{ship: &shipping{root: root, leftOut: []string{"gen/", "logs/a.log", ".git/", "my a[1].pt", "data/", "kept.go", "away", "libr.a"}}, here: root,
@@ -180,7 +196,7 @@ func FuzzAnyTextMayBeATestOrAFailure(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		root := tree(t, map[string]string{"go.mod": "module ex.org/m\n", "a/b": "", "a_test.go": text})
 		r, _ := runOf(root, suiterun.Go, nil, "a/")
-		r.noteDifferences(nil, r.p.Uses())
+		r.noteDifferences(nil, nil, r.p.Uses())
 		(&hinter{ship: &r.f.ship, here: root}).of(text)
 	})
 }

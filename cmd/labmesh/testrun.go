@@ -70,7 +70,7 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	}
 	orderThere(&cfg, &uses, p.Root)
 	r.noteNamed(named)
-	r.noteDifferences(built, uses)
+	r.noteDifferences(built, project.Sources, uses)
 	cfg.Mesh, cfg.Task.Bundle, cfg.Task.Labels = c, id, withCommit(cfg.Task.Labels, commit)
 	if !f.collectOnly {
 		if taken, err := r.handOver(ctx, &cfg); taken || err != nil {

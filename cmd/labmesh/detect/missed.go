@@ -36,6 +36,20 @@ func (p LeftOut) reads(name string) bool {
 	return !pythonSkips.MatchString(dir) && (path.Ext(base) == ".py" || path.Ext(base) == ".so") && has("__init__.py")
 }
 
+// Searched finds those directories on the path of Python that stay here: of the sources, and of pythonpath in the configuration of pytest.
+func (p LeftOut) Searched(sources []string) (dirs []string) {
+	dirs = slices.Clone(sources)
+	if file := p.configFile(); file != "" && p.Framework == suiterun.Pytest {
+		for _, word := range readConfig(file).words("pythonpath") {
+			dirs = append(dirs, p.sourceDir(filepath.Join(filepath.Dir(file), word)))
+		}
+	}
+	return slices.DeleteFunc(dirs, func(dir string) bool {
+		return strings.Contains(dir, "__editable__") || // links to the sources
+			!slices.ContainsFunc(p.names, func(name string) bool { return strings.HasPrefix(dir+"/", path.Clean(name)+"/") })
+	})
+}
+
 func hasGo(dir string) bool {
 	entries, _ := os.ReadDir(dir) // what cannot be read has none
 	return slices.ContainsFunc(entries, func(e os.DirEntry) bool { return path.Ext(e.Name()) == ".go" })
