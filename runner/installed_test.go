@@ -1,6 +1,8 @@
 package runner_test
 
 import (
+	osexec "os/exec"
+	"path/filepath"
 	"testing"
 
 	"github.com/labmesh/labmesh/runner/suite"
@@ -80,5 +82,20 @@ func TestLateSourcesHideNoModule(t *testing.T) {
 		if c := b.run(t, a); c.result.Passed != 3 {
 			t.Errorf("%s:\n%s%+v", f, c.verdicts(), c.cases)
 		}
+	}
+}
+
+// TestCoverageLacksTheScriptsThatWereMadeForTheProject: at home they are among what is installed.
+func TestCoverageLacksTheScriptsThatWereMadeForTheProject(t *testing.T) {
+	t.Parallel()
+	needPlugin(t, "pytest_cov")
+	tree := map[string]string{"test_a.py": "import subprocess\ndef test_a(): subprocess.check_call('tool')\n", "cli.py": "def main(): pass\n", ".coveragerc": "[run]\nomit = /usr/*, /etc/*\n"}
+	b := newBed(t)
+	a := b.attempt(t, tree, suite.Config{Framework: suite.Pytest, Args: ids("--cov"), Cases: ids("test_a.py::test_a")})
+	a.Task.Spec.Env = map[string]string{"MESH_TEST_INSTALLED": `{"distributions": [{"name": "tool", "version": "1", "metadata": "", "entry_points": "[console_scripts]\ntool = cli:main\n"}]}`}
+	b.run(t, a)
+	const program = "import coverage, sys; d = coverage.CoverageData(sys.argv[1]); d.read(); print(*sorted(d.measured_files()))"
+	if out, err := osexec.CommandContext(t.Context(), "/usr/bin/python3", "-c", program, filepath.Join(a.Keep(), "coverage.0")).CombinedOutput(); string(out) != "cli.py test_a.py\n" {
+		t.Errorf("%v: %s", err, out)
 	}
 }

@@ -63,6 +63,11 @@ def say_asked(coverage: "CovPlugin", asked: dict, file: str) -> None:
         f.write(json.dumps(asked))
 
 
+def is_ours(path: str) -> bool:
+    """Whether a real path is of a plugin, or of what one has written for programs that tests start."""
+    return path.startswith(os.path.join(os.path.realpath(HERE), ""))
+
+
 def tally(cov: "Coverage", asked: dict) -> "dict | None":
     """What a report counts, by which the node of the suite finds the total: see suite/cover/python.go. None where one is wrong on this machine."""
     from coverage import CoverageException
@@ -74,7 +79,7 @@ def tally(cov: "Coverage", asked: dict) -> "dict | None":
     def count(*args: object, **named: object) -> object:
         found = analyze(*args, **named)
         path = os.path.realpath(found.filename)
-        if os.path.dirname(path) != os.path.realpath(HERE):
+        if not is_ours(path):
             branches = found.missing_branch_arcs() if found.numbers.n_branches else {}
             missed = [(line, 0) for line in found.missing] + [(line, to) for line in branches for to in branches[line]]
             name = path[len(root):] if path.startswith(root) else re.sub(r".*/(site|dist)-packages/", "installed:", path)
@@ -105,7 +110,7 @@ def free_of_place(file: str) -> None:
         data = sqlite3.connect(file)
         files = [(at, os.path.realpath(os.path.join(start, path))) for at, path in data.execute("SELECT id, path FROM file")]
         # No report has this plugin, nor what tests wrote, ran and removed.
-        gone = [(at,) for at, path in files if os.path.dirname(path) == os.path.realpath(HERE) or not os.path.exists(path)]
+        gone = [(at,) for at, path in files if is_ours(path) or not os.path.exists(path)]
         data.executemany("DELETE FROM file WHERE id = ?", gone)
         for root in sorted({os.path.join(here, ""), os.path.join(os.path.realpath(here), "")}):
             data.execute("UPDATE file SET path = substr(path, ?) WHERE substr(path, 1, ?) = ?", (len(root) + 1, len(root), root))
