@@ -11,13 +11,18 @@ import (
 
 // importHook is an editable install of the packages in the directory checkout beside it, to which that called build adds.
 const importHook = `
-import os, sys
+import fcntl, os, sys
 from importlib.machinery import PathFinder
 beside = os.path.dirname(__file__)
+def is_locked():
+    with open(__file__) as own:
+        try: fcntl.flock(own, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError: return True
 class Finder:
     def find_spec(self, name, path=None, target=None):
         parts = name.split(".")
         if parts[0] in ("fast", "other"):
+            vars(sys).setdefault("built_alone", is_locked())
             places = [os.path.join(beside, top, *parts) for top in ("checkout", "build")]
             spec = PathFinder.find_spec(name, [os.path.dirname(at) for at in places])
             if spec and spec.submodule_search_locations:
@@ -33,6 +38,7 @@ class Case(unittest.TestCase):
     def test_here(self):
         self.assertEqual((fast.OF, fast.changed.OF, fast.new.OF, fast.built.OF, other.conftest.OF), ("sent", "sent", "sent", "worker", "worker"))
         self.assertIn("built", [module.name for module in pkgutil.iter_modules(fast.__path__)])
+        self.assertTrue(sys.built_alone)
     def test_child(self):
         said = subprocess.check_output([sys.executable, "-Bc", "import fast.built, fast.changed; print(fast.changed.OF, fast.built.OF)"], cwd="/")
         self.assertEqual(said, b"sent worker\n")
