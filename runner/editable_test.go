@@ -3,6 +3,7 @@ package runner_test
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/labmesh/labmesh/internal/must"
@@ -60,6 +61,13 @@ func TestAnImportHookOfTheWorkerTakesTheFilesThatWereSent(t *testing.T) {
 		a.Task.Spec.Env = map[string]string{"PYTHONPATH": site}
 		if c := b.run(t, a); c.result.Passed != 2 {
 			t.Errorf("%s: %+v\n%+v", f, c.outcome, c.cases)
+		}
+		a = b.attempt(t, tree, suite.Config{Framework: f, Paths: ids("fast"), Collect: true})
+		a.Task.Spec.Env = map[string]string{"PYTHONPATH": site}
+		b.run(t, a)
+		list := string(must.Get(os.ReadFile(filepath.Join(a.Keep(), "collected.jsonl")))(t))
+		if !strings.Contains(list, `"fast.built"`) || strings.Contains(list, `"fast.changed"`) {
+			t.Errorf("%s: other workers are to learn of what was built here, and of that alone: %.200s", f, list)
 		}
 	}
 }

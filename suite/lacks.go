@@ -24,7 +24,7 @@ var (
 	// cLack is a header or a library that is missing.
 	cLack = regexp.MustCompile(`\.h(pp)?(: No such file|' file not found)|pkg-config|cannot find -l`)
 	// notThere has the name of a module or a program.
-	notThere = regexp.MustCompile(`No module named '(\w+)|No such file or directory: '([\w.+-]+)'|([\w.+-]+)(?:\\?": executable file|: command|:) not found`)
+	notThere = regexp.MustCompile(`No module named '([\w.]+)|No such file or directory: '([\w.+-]+)'|([\w.+-]+)(?:\\?": executable file|: command|:) not found`)
 	// helps are those of them without which a sound test fails. Others, such as timeout, excuse nothing.
 	helps = regexp.MustCompile(`^(option (env|env_files|pythonpath|python_paths|django_settings_module|reruns)|mark (flaky|forked|freeze_time|django_db|vcr))$`)
 	// noPlugin is how pytest fails or skips a test for which it lacks a plugin, or is too old.
@@ -48,6 +48,7 @@ type want struct {
 	memory bool   // with gpu, of that
 	plugin bool   // of pytest
 	name   string // as in [List.Has]
+	top    string // the package of that, where it is a module
 
 	// What the project asks for and the worker lacks. It need not be why the run has failed.
 	python  int    // at least this minor version
@@ -68,6 +69,7 @@ func wantOf(r Run) want {
 	w := want{python: pythonWanted(r.Message), gpu: noGPU.MatchString(reason), plugin: noPlugin.MatchString(reason)}
 	if m := notThere.FindStringSubmatch(reason); m != nil {
 		w.name = strings.ToLower(strings.Join(m[1:], ""))
+		w.top, _, _ = strings.Cut(strings.ToLower(m[1]), ".")
 	}
 	for _, m := range notKnown.FindAllStringSubmatch(r.Message, -1) {
 		for name := range strings.SplitSeq(strings.ToLower(m[1]), ", ") {
@@ -108,7 +110,7 @@ func (m *machine) supplies(other *machine, w want) bool {
 		return larger(m.memory.Host, other.memory.Host)
 	}
 	suits := w.python > 0 && m.python >= w.python || slices.ContainsFunc(strings.Split(w.unknown, ", "), more)
-	return w.build || w.gpu && beyond(m.traits, other.traits) || w.plugin && m.plugsMore(other) || more(w.name) ||
+	return w.build || w.gpu && beyond(m.traits, other.traits) || w.plugin && m.plugsMore(other) || more(w.name) || more(w.top) ||
 		suits && !beyond(other.traits, m.traits) // else the fault may be in code for a device or platform
 }
 

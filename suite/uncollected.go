@@ -22,7 +22,7 @@ var (
 		`'minversion' requires|Unknown config option|Unknown pytest\.mark\.|not found in .markers. configuration|PluginValidationError|invalid module name|module 'pytest' has no attribute|` +
 		`TypeError: ('(type|ABCMeta)' object is not subscriptable|unsupported operand type\(s\) for \|: '(type|[\w.]*GenericAlias)')`)
 	noDevice = regexp.MustCompile(`(?i)cuda|gpu|nvidia|nvml|rocm|\bmps\b|device|driver`)
-	noModule = regexp.MustCompile(`No module named '(\w+)`)
+	noModule = regexp.MustCompile(`No module named '((\w+)[\w.]*)`)
 )
 
 // WeighErrors sorts the errors in the lists of some workers. One is excused where another worker has done better; the others
@@ -54,8 +54,8 @@ func (l *List) excuses(e CollectError, of *List) bool {
 		return false
 	}
 	if m := noModule.FindStringSubmatch(e.Message); m != nil && len(of.Has) > 0 && len(l.Has) > 0 {
-		if name := strings.ToLower(m[1]); !slices.Contains(of.Has, name) {
-			return slices.Contains(l.Has, name) // else it has not come to that import
+		if top := strings.ToLower(m[2]); !slices.Contains(of.Has, top) {
+			return slices.Contains(l.Has, top) || slices.Contains(l.Has, strings.ToLower(m[1])) // else it has not come to that import
 		}
 	}
 	below := func(file string) bool { return within(file, e.File) }

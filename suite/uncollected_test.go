@@ -23,6 +23,8 @@ func TestAnErrorOfOneMachineStandsUnlessItLacksSomething(t *testing.T) {
 		"for tests that skip":         {file, noTorch, suite.List{Cases: skips, Has: []string{"torch"}}, 0},
 		"a device":                    {file, "RuntimeError: no driver", suite.List{Cases: runs, Devices: []string{"cuda"}}, 0},
 		"a module that nobody has":    {file, noTorch, suite.List{Cases: runs, Has: []string{"sh"}}, 1},
+		"a compiled module":           {file, "ModuleNotFoundError: No module named 'app.Core'", suite.List{Cases: runs, Has: []string{"app.core"}}, 0},
+		"one that was never imported": {file, "ModuleNotFoundError: No module named 'app.gpu'", suite.List{Cases: runs, Has: []string{"app.core"}}, 1},
 		"a test that was named":       {"", "ERROR: not found: t/test_a.py::test_a", suite.List{Cases: runs}, 0},
 		"a newer Python":              {file, fault + old, suite.List{Cases: runs, Has: []string{"python 3.10"}}, 0},
 		"one that nobody has":         {file, fault + old, suite.List{Cases: runs, Has: []string{"python 3.9"}}, 1},

@@ -45,7 +45,7 @@ const (
 	kindExcused     = "excused"     // a mark expects it to fail here
 	kindUnrun       = "unrun"       // pytest would run it, and unittest does not
 	kindPython      = "python"      // its minor version
-	kindModules     = "modules"     // that are installed, and later what pytest knows
+	kindModules     = "modules"     // that are installed, and later what pytest knows and what was built
 	kindListed      = "listed"      // all of the suite, of which a share is run here
 	kindError       = "error"       // a file that could not be collected
 	kindSkipped     = "skipped"     // a file that skipped itself

@@ -58,6 +58,8 @@ func TestAFailureMovesOnlyToWhatItLacks(t *testing.T) {
 	}{
 		"a module":                  {message: noTorch, has: "torch", passes: true},
 		"a module that nobody has":  {message: noTorch, has: "numpy"},
+		"a part of a module":        {message: "E   ModuleNotFoundError: No module named 'torch.nn'", has: "torch", passes: true},
+		"a compiled module":         {message: "E   ModuleNotFoundError: No module named 'app.core'", has: "app.core", passes: true},
 		"a fault in the fallback":   {message: noTorch + "\n\nDuring handling of it:\n\nE   NameError: x", has: "torch"},
 		"a skip for what it had":    {message: noTorch, has: "torch", second: fakeMachine{skips: map[string]string{id: "needs git"}}},
 		"a program":                 {message: "E   FileNotFoundError: [Errno 2] No such file or directory: 'ffmpeg'", has: "ffmpeg", passes: true},

@@ -21,6 +21,16 @@ def modules(root: str) -> "list[str]":
     return sorted(names)[:MODULES_MAX]
 
 
+def built(root: str) -> "list[str]":
+    """The modules of the suite at root that were imported, and that another worker may lack: they are compiled, or an installation adds them."""
+    files = {}
+    for name, module in list(sys.modules.items()):
+        with contextlib.suppress(Exception):  # anything may be there
+            files[name] = "" + object.__getattribute__(module, "__dict__")["__file__"]  # a lazy one stays so
+    sent = {name for name, file in files.items() if file.startswith(os.path.join(root, ""))}
+    return [name for name, file in files.items() if name.partition(".")[0] in sent and (name not in sent or file.endswith(".so"))][:MODULES_MAX]
+
+
 def decorated(cls: object, method: str) -> bool:
     """Whether a decorator of unittest skips a test."""
     try:
