@@ -107,8 +107,8 @@ func (r *testRun) settle(ctx context.Context, cfg *suiterun.Config, project *det
 		a.note("labmesh: %s is installed here with compiled modules, so each worker tests what it has installed; --env PYTHONPATH=DIR takes the sources", printable(name))
 	}
 	for _, d := range project.Installed.Distributions {
-		if d.Hooked {
-			a.note("labmesh: %s is built by its editable install, and each worker needs such a one: its Python files are those that are sent, its compiled modules and package data those of that worker", d.Name)
+		if d.Compiled {
+			a.note("labmesh: %s is installed here with compiled code, which is not sent: each worker needs its own build, and tests that", d.Name)
 		}
 	}
 	r.here = equipment{programs: filepath.SplitList(a.getenv("PATH")), modules: project.Packages}

@@ -29,8 +29,8 @@ type Distribution struct {
 	EntryPoints string `json:"entry_points"`
 	// Scripts are the files of the root that the installation has copied to the PATH.
 	Scripts []string `json:"scripts,omitempty"`
-	// Hooked says that an import hook brings it modules that were compiled outside of its sources.
-	Hooked bool `json:"-"`
+	// Compiled says that it has modules or programs that were compiled outside of its sources.
+	Compiled bool `json:"-"`
 }
 
 var (
@@ -39,8 +39,8 @@ var (
 	plainWord = regexp.MustCompile(`^\w[\w.+!-]*$`)
 	// onPath matches the programs in the list of installed files.
 	onPath = regexp.MustCompile(`(?m)^(?:\.\./)+bin/(\w[\w.+-]*),`)
-	// importHook matches there the module of such a hook, as meson-python and scikit-build-core call it, and not as setuptools does.
-	importHook = regexp.MustCompile(`(?m)^_(?:[^\W_]\w*_)?editable\w*\.py,`)
+	// compiledFile matches there a compiled module, or the import hook by which meson-python and scikit-build-core bring such.
+	compiledFile = regexp.MustCompile(`(?m)\.so,|^_(?:[^\W_]\w*_)?editable\w*\.py,`)
 	// fileWord matches what may be a path in the configuration of a project.
 	fileWord = regexp.MustCompile(`[\w./+-]+`)
 )
@@ -56,8 +56,7 @@ func installedFrom(root string, tests, path []string) (all []Distribution) {
 			var d Distribution
 			if from := cameFrom(at, root, tests); from != "" {
 				d = readDistribution(at, "METADATA")
-				d.Scripts = scriptsOf(at, root, from)
-				d.Hooked = importHook.MatchString(headOf(at, "RECORD")) && !strings.Contains(headOf(at, "WHEEL"), "-none-any")
+				d.Scripts, d.Compiled = scriptsOf(at, root, from), isCompiled(at)
 			} else if filepath.Ext(at) == ".egg-info" && isSource(root, dir) {
 				d = readDistribution(at, "PKG-INFO")
 			}
@@ -149,6 +148,12 @@ func scriptsOf(info, root, project string) (scripts []string) {
 		}
 	}
 	return scripts
+}
+
+// isCompiled reports whether a distribution is for one platform, and has its compiled code where it is installed. One for any Python has programs.
+func isCompiled(info string) bool {
+	wheel := headOf(info, "WHEEL")
+	return !strings.Contains(wheel, "-none-any") && (strings.Contains(wheel, "-none-") || compiledFile.MatchString(headOf(info, "RECORD")))
 }
 
 // isSource reports whether a directory is in root, and of no environment there.

@@ -44,7 +44,7 @@ func TestDistributionsOfTheProjectAreFound(t *testing.T) {
 	}
 }
 
-func TestAnImportHookThatBringsCompiledModulesIsSeen(t *testing.T) {
+func TestCompiledCodeOutsideOfTheSourcesIsSeen(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
 	for _, c := range []struct {
@@ -53,12 +53,14 @@ func TestAnImportHookThatBringsCompiledModulesIsSeen(t *testing.T) {
 	}{
 		{"_a_b_editable_loader.py", "cp313-cp313-linux_x86_64", true},
 		{"_editable_skbc_a.py", "cp312-abi3-linux_x86_64", true},
+		{"core.abi3.so", "cp312-abi3-linux_x86_64", true},
+		{"../../../bin/a", "py3-none-linux_x86_64", true},
 		{"_a_editable_loader.py", "py3-none-any", false},
 		{"__editable___a_1_finder.py", "cp313-cp313-linux_x86_64", false},
 	} {
 		site := tree(t, map[string]string{"a-1.dist-info/METADATA": "Name: a\nVersion: 1\n", "a-1.dist-info/RECORD": "a.pth,,\n" + c.module + ",,\n", "a-1.dist-info/WHEEL": "Tag: " + c.tag,
 			"a-1.dist-info/direct_url.json": `{"url": "` + (&url.URL{Scheme: "file", Path: root}).String() + `", "dir_info": {"editable": true}}`})
-		if got := installedFrom(root, nil, []string{site}); len(got) != 1 || got[0].Hooked != c.want {
+		if got := installedFrom(root, nil, []string{site}); len(got) != 1 || got[0].Compiled != c.want {
 			t.Errorf("%+v: %+v", c, got)
 		}
 	}
