@@ -99,3 +99,14 @@ func TestCoverageLacksTheScriptsThatWereMadeForTheProject(t *testing.T) {
 		t.Errorf("%v: %s", err, out)
 	}
 }
+
+func TestAnEmptyPythonPathIsNone(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	b := newBed(t)
+	a := b.attempt(t, map[string]string{"test_a.py": "import os\ndef test_a(): assert 'PYTHONPATH' not in os.environ\n"}, suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_a")})
+	a.Task.Spec.Env = map[string]string{"PYTHONPATH": ""}
+	if c := b.run(t, a); c.result.Passed != 1 {
+		t.Errorf("%+v", c.cases)
+	}
+}

@@ -238,6 +238,8 @@ def load_plan() -> dict:
         plan = json.load(f)
     if os.environ.get("PYTHONHASHSEED", "") == plan.get("hash_seed"):
         del os.environ["PYTHONHASHSEED"]
+    if os.environ.get("PYTHONPATH") == "":  # to Python that is none, but not to a test
+        del os.environ["PYTHONPATH"]
     if "PYTHONIOENCODING" not in os.environ and hasattr(sys.stdout, "reconfigure"):
         for stream, errors in (sys.stdout, "surrogateescape"), (sys.stderr, "backslashreplace"):  # as in the locale C.UTF-8
             stream.reconfigure(encoding="utf-8", errors=errors)
