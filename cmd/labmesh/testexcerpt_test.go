@@ -38,6 +38,18 @@ func TestAGoPackageThatDoesNotBuildHasItsLine(t *testing.T) {
 	}
 }
 
+func TestAGoPackageThatWasStoppedIsNotOK(t *testing.T) {
+	t.Parallel()
+	p := page{a: &app{noColor: true}, rep: &suiterun.Report{}}
+	for _, dir := range []string{"./whole", "./part"} {
+		p.rep.Results = append(p.rep.Results, suite.Result{Case: suite.Case{File: dir}, Verdict: labmesh.TestPassed})
+	}
+	p.rep.Results = append(p.rep.Results, suite.Result{Case: suite.Case{File: "./part"}}, suite.Result{Case: suite.Case{File: "./none"}})
+	if p.packages(func(dir string) string { return "m" + dir[1:] }, nil); p.String() != "ok  \tm/whole\t0.000s\n?   \tm/part\t0.000s\t[1 not run]\n" {
+		t.Errorf("%q", p.String())
+	}
+}
+
 func TestWhatCouldNotBeCollectedIsNotCalledTests(t *testing.T) {
 	t.Parallel()
 	for framework, want := range map[suiterun.Framework]string{suiterun.Go: "ERROR 2 packages - no", suiterun.Pytest: "ERROR 2 files - no"} {

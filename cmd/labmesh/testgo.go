@@ -12,6 +12,7 @@ func (p *page) packages(imports func(dir string) string, covered *goCovered) {
 		seconds float64
 		bad     bool
 		ran     bool
+		notRun  int
 	}
 	sums := map[string]*sum{}
 	var order []string
@@ -26,6 +27,9 @@ func (p *page) packages(imports func(dir string) string, covered *goCovered) {
 		s := of(r.Case.File)
 		s.bad = s.bad || r.Bad()
 		s.ran = s.ran || r.Verdict != ""
+		if r.Verdict == "" {
+			s.notRun++
+		}
 		if path.Dir(r.Case.Name) == "." { // it holds the time of those within it
 			s.seconds += r.Last().Seconds
 		}
@@ -40,6 +44,8 @@ func (p *page) packages(imports func(dir string) string, covered *goCovered) {
 		switch s := sums[dir]; {
 		case s.bad:
 			p.line(p.a.paint(p.a.out, red, "FAIL") + fmt.Sprintf("\t%s\t%.3fs", printable(imports(dir)), s.seconds))
+		case s.ran && s.notRun > 0:
+			p.line(fmt.Sprintf("?   \t%s\t%.3fs\t[%d not run]", printable(imports(dir)), s.seconds, s.notRun))
 		case s.ran:
 			p.line(fmt.Sprintf("ok  \t%s\t%.3fs%s", printable(imports(dir)), s.seconds, covered.of(imports(dir))))
 		}
