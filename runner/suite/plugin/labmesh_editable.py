@@ -17,6 +17,7 @@ __tracebackhide__ = True
 
 
 def hooks() -> list:
+    """Those that come before sys.path, and that can be redirected and are not yet."""
     ahead = sys.meta_path[:sys.meta_path.index(PathFinder)] if PathFinder in sys.meta_path else []
     return [finder for finder in ahead if "editable" in type(finder).__module__ and "find_spec" not in getattr(finder, "__dict__", ["find_spec"])]
 
@@ -59,23 +60,22 @@ def stand_in(root: str) -> None:
         redirect(hook, root)
 
 
-def build(hook: "Any", root: str) -> None:
+def build(hook: "Any", sources: "list[str]") -> None:
     """A hook compiles what has changed when it is first asked for its package. Two interpreters must not do that at once."""
     import contextlib
     from fcntl import LOCK_EX, flock
 
-    sources = [at for at in sys.path if (at + "/").startswith(root + "/") and os.path.isdir(at)]
     with contextlib.suppress(Exception), open(sys.modules[type(hook).__module__].__file__ or "", "rb") as lock:  # the import will say why
         flock(lock, LOCK_EX)
         for name in sorted({entry.partition(".")[0] for at in sources for entry in os.listdir(at)}):
             hook.find_spec(name, None)
 
 
-def take_from(root: str) -> "dict[str, bytes]":
+def take_from(root: str, sources: "list[str]") -> "dict[str, bytes]":
     """Redirects the hooks of this interpreter. Returns the files that do so for others, first on their path."""
     stand_ins = {}
     for hook in hooks():
-        build(hook, root)
+        build(hook, sources)
         redirect(hook, root)
         with open(__file__, "rb") as own:
             stand_ins[type(hook).__module__ + ".py"] = own.read() + b"\n\nstand_in(%a)\n" % root

@@ -199,14 +199,15 @@ def install(plan: dict) -> None:
     lacking = [d for d in given.get("distributions", ()) if not is_installed(d["name"], d["version"])]
     sources = [at for at in os.environ.get("PYTHONPATH", "").split(os.pathsep) if at]
     path = [site, *sources, here]
-    join_namespaces([at for at in sys.path if os.path.join(at, "").startswith(os.path.join(here, ""))])
+    searched = [at for at in sys.path if (at + "/").startswith(here + "/") and os.path.isdir(at)]
+    join_namespaces(searched)
     for d in lacking:
         info = os.path.join(site, "%s-%s.dist-info" % (normal(d["name"]), os.path.basename(d["version"])))
         write(os.path.join(info, "METADATA"), d["metadata"].encode())
         write(os.path.join(info, "entry_points.txt"), d["entry_points"].encode())
         for name, content in programs(d, path).items():
             write(os.path.join(site, "bin", name), content, 0o755)
-    stand_ins = take_from(here)
+    stand_ins = take_from(here, searched)
     for name, content in stand_ins.items():
         write(os.path.join(site, name), content)
     if lacking or packages or stand_ins:
