@@ -32,16 +32,18 @@ const (
 
 // question is what an interpreter is asked, and answer what it says. See examine.py.
 type question struct {
-	Pyproject *string  `json:"pyproject,omitempty"`
-	Extras    []string `json:"extras,omitempty"`
-	Lines     []string `json:"lines,omitempty"`
-	Check     bool     `json:"check,omitempty"`
-	Deep      bool     `json:"deep,omitempty"` // with what the packages need themselves
+	Projects map[string]string `json:"projects,omitempty"` // see [reader.projects]
+	Top      string            `json:"top,omitempty"`      // which of them is asked about
+	Extras   []string          `json:"extras,omitempty"`
+	Lines    []string          `json:"lines,omitempty"`
+	Check    bool              `json:"check,omitempty"`
+	Deep     bool              `json:"deep,omitempty"` // with what the packages need themselves
 }
 
 type answer struct {
 	About interpreter `json:"about"`
 	Lines []string    `json:"lines"` // of pyproject.toml
+	Own   []string    `json:"own"`   // directories and archives that it takes packages from, as seen from the bundle
 	Lacks string      `json:"lacks"`
 	Error string      `json:"error,omitempty"`
 }

@@ -127,7 +127,8 @@ func (m *maker) withPython(ctx context.Context) error {
 	}
 	if m.lock != "" {
 		project := filepath.Dir(filepath.Join(m.at, m.lock))
-		if err := m.run(ctx, project, []string{"UV_PROJECT_ENVIRONMENT=" + at}, uv, "sync", "--frozen", "--no-install-project", "--python", m.python3()); err != nil {
+		sync := append([]string{uv, "sync", "--frozen", "--no-install-project", "--python", m.python3()}, m.sync...)
+		if err := m.run(ctx, project, []string{"UV_PROJECT_ENVIRONMENT=" + at}, sync...); err != nil {
 			return err
 		}
 	}
@@ -204,6 +205,9 @@ func (m *maker) besideVirtual(ctx context.Context) error {
 func (m *maker) requirements() (args []string, err error) {
 	for _, name := range m.files {
 		args = append(args, "-r", filepath.Join(m.at, name))
+	}
+	for _, dir := range m.own {
+		args = append(args, "-e", from(m.at, dir))
 	}
 	if len(m.lines) > 0 {
 		file := filepath.Join(m.a.Tmp(), packageName)

@@ -25,10 +25,12 @@ func Named(dir string, files []string) (paths []string, own bool, err error) {
 	for _, name := range files {
 		switch base := path.Base(name); {
 		case base == uvLock:
-			err = r.noteAll(name, path.Join(path.Dir(name), pyproject))
+			_, err = r.lockFile(name, &want{})
 			r.named = append(r.named, name, path.Join(path.Dir(name), pyproject))
 		case strings.HasSuffix(base, ".toml"):
-			_, err = r.text(name)
+			var text []byte
+			text, err = r.text(name)
+			own = own || namesOthers.Match(text)
 			r.named = append(r.named, name)
 		case strings.HasSuffix(base, ".yml"), strings.HasSuffix(base, ".yaml"):
 			err = r.condaFile(name)
@@ -43,5 +45,5 @@ func Named(dir string, files []string) (paths []string, own bool, err error) {
 	for name := range r.seen {
 		r.named = append(r.named, name)
 	}
-	return r.named, len(r.own) > 0, nil
+	return r.named, own || len(r.own) > 0, nil
 }

@@ -28,6 +28,8 @@ type plan struct {
 	python *interpreter // nil where it has none, or conda brings it
 	conda  string       // the file for conda, as seen from the bundle
 	lock   string       // likewise for uv
+	sync   []string     // more arguments for `uv sync`
+	own    []string     // directories of the bundle that pip installs
 	files  []string     // for pip, as seen from the bundle
 	lines  []string     // more for pip
 	direct []string     // the packages that they name
@@ -50,20 +52,20 @@ func (e *Environments) plan(ctx context.Context, a worker.Attempt, w *want) (*pl
 		return nil, err
 	}
 	defer r.close()
-	var project *string // the text of pyproject.toml
+	project := "" // the pyproject.toml that lists the packages
 	for _, name := range w.files {
 		switch base := path.Base(name); {
 		case base == uvLock:
 			p.lock = name
-			err = r.noteAll(name, path.Join(path.Dir(name), pyproject))
+			if p.sync, err = r.lockFile(name, w); w.found {
+				project = pyproject // which tells whether the machine has them
+			}
 		case strings.HasSuffix(base, ".yml"), strings.HasSuffix(base, ".yaml"):
 			p.conda = name
 			err = r.condaFile(name)
 		case strings.HasSuffix(base, ".toml"):
-			var text []byte
-			text, err = r.text(name)
-			all := string(text)
-			project = &all
+			project = name
+			_, err = r.text(name)
 		default:
 			p.files = append(p.files, name)
 			err = r.requirements(name, false)
@@ -94,8 +96,8 @@ func (e *Environments) plan(ctx context.Context, a worker.Attempt, w *want) (*pl
 
 // examine finds out which packages are to be installed, and whether the interpreter has them: then all is done, if
 // nobody asked for an environment.
-func (e *Environments) examine(ctx context.Context, p *plan, r *reader, project *string, usable bool) (done bool, err error) {
-	q := question{Pyproject: project, Extras: p.extras(), Check: p.found}
+func (e *Environments) examine(ctx context.Context, p *plan, r *reader, project string, usable bool) (done bool, err error) {
+	q := question{Extras: p.extras(), Check: p.found}
 	if p.found || len(r.own) == 0 {
 		p.files, p.lines = nil, r.pip
 	}
@@ -103,29 +105,47 @@ func (e *Environments) examine(ctx context.Context, p *plan, r *reader, project 
 		q.Lines = r.lines
 		for _, own := range r.own {
 			if m := projectItself.FindStringSubmatch(own); m != nil && r.there(pyproject) {
-				text, err := r.text(pyproject)
-				if err != nil {
-					return false, unusable(err)
-				}
-				all := string(text)
-				q.Pyproject, q.Extras = &all, append(strings.Split(m[1], ","), p.extras()...)
+				project, q.Extras = pyproject, append(strings.FieldsFunc(m[1], func(c rune) bool { return c == ',' || c == ' ' }), p.extras()...)
 			}
 		}
 	}
-	if q.Pyproject != nil || q.Check {
+	if project != "" {
+		q.Top = path.Dir(project)
+		if q.Projects, err = r.projects(project); err != nil {
+			return false, unusable(err)
+		}
+	}
+	if project != "" || q.Check {
 		said, err := e.asked.ask(ctx, p.python, q)
+		if err == nil && (p.lock == "" || !p.found) {
+			err = p.take(r, said)
+		}
 		if err != nil {
 			return false, unusable(err)
 		}
-		p.lines, p.lacks = append(p.lines, said.Lines...), said.Lacks
 		if p.found && (len(r.lines)+len(said.Lines) == 0 || usable && said.Lacks == "") {
 			return true, nil
 		}
-		r.lines = append(r.lines, said.Lines...)
+		r.lines, p.lacks = append(r.lines, said.Lines...), said.Lacks
 	}
 	p.direct = r.lines
 	p.pytest = p.tests && !p.found && !mentionsPytest.MatchString(strings.Join(r.lines, "\n"))
 	return false, nil
+}
+
+// take has pip install what a pyproject.toml asks for. Its own directories are installed only where somebody has asked.
+func (p *plan) take(r *reader, said answer) error {
+	p.lines = append(p.lines, said.Lines...)
+	for _, at := range said.Own {
+		if archive.MatchString(at) {
+			if err := r.all(at); err != nil {
+				return err
+			}
+		} else if !p.found {
+			p.own, r.own = append(p.own, at), append(r.own, at)
+		}
+	}
+	return nil
 }
 
 // identify names an environment by all that decides what is in it.
@@ -135,6 +155,9 @@ func (p *plan) identify(a worker.Attempt, r *reader, conda, dir string) {
 	}
 	r.note("lines", []byte(strings.Join(p.lines, "\n")))
 	r.note("kind", fmt.Append(nil, version, p.found, p.pytest, p.lock, p.conda, p.files))
+	for _, arg := range slices.Concat(p.sync, p.own) {
+		r.note("argument", []byte(arg))
+	}
 	if p.copied {
 		r.note("bundle", []byte(a.Task.Spec.Bundle))
 		r.note("setup", []byte(p.setup))

@@ -61,7 +61,7 @@ var ofTools = regexp.MustCompile(`^(PIP|UV|CONDA|MAMBA|NPM_CONFIG|npm_config|CAR
 
 // usual is how tools are told not to ask, and not to wait for long for an index that cannot be reached. What the
 // machine or the task says goes before it.
-var usual = []string{"PIP_RETRIES=1", "PIP_NO_INPUT=1", "PIP_DISABLE_PIP_VERSION_CHECK=1", "PIP_ROOT_USER_ACTION=ignore", "PIP_PROGRESS_BAR=off", "UV_NO_PROGRESS=1", "CONDA_ALWAYS_YES=1", "MAMBA_ALWAYS_YES=1"}
+var usual = []string{"PIP_RETRIES=1", "PIP_NO_INPUT=1", "PIP_DISABLE_PIP_VERSION_CHECK=1", "PIP_ROOT_USER_ACTION=ignore", "PIP_PROGRESS_BAR=off", "UV_HTTP_RETRIES=1", "UV_NO_PROGRESS=1", "CONDA_ALWAYS_YES=1", "MAMBA_ALWAYS_YES=1"}
 
 // told are the variables of a task that decide what is installed for it.
 func told(a worker.Attempt) (list []string) {

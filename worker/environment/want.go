@@ -28,7 +28,9 @@ var (
 	ofTests = []string{"test", "tests", "testing"}
 	// runsPython matches programs that run Python and find packages where the first python3 on PATH does.
 	runsPython = regexp.MustCompile(`^(python[0-9.]*|ipython3?|pytest|py\.test|coverage|torchrun|accelerate)$|\.py$`)
-	versioned  = regexp.MustCompile(`^[0-9]+(\.[0-9]+)*$`)
+	// listsPackages matches a pyproject.toml that may ask for some.
+	listsPackages = regexp.MustCompile(`dependencies|dependency-groups|uv\.workspace`)
+	versioned     = regexp.MustCompile(`^[0-9]+(\.[0-9]+)*$`)
 )
 
 // want is what an attempt is to find installed.
@@ -134,7 +136,7 @@ func look(dir string, tests, uv, conda bool) []string {
 		}
 		return files
 	case has(pyproject):
-		if text, err := os.ReadFile(filepath.Join(dir, pyproject)); err == nil && strings.Contains(string(text), "dependencies") {
+		if text, err := os.ReadFile(filepath.Join(dir, pyproject)); err == nil && listsPackages.Match(text) {
 			return []string{pyproject}
 		}
 	}

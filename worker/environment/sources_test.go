@@ -1,0 +1,150 @@
+package environment_test
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/must"
+)
+
+// listsFiles has uv write down the requirements files that it is given.
+const listsFiles = `for word; do case "$word" in *.txt) cat "$word" >>"$UV_TEST_LOG" ;; esac; done`
+
+// installs is what uv was asked to install for a task, with WORK for its work directory and COPY for that of an environment.
+func installs(t *testing.T, spec labmesh.Spec, files ...string) string {
+	t.Helper()
+	m := newMachine(t, listsFiles, "uv", uv)
+	a := m.attempt(spec, files...)
+	in, err := m.all.Install(t.Context(), a, func() {})
+	must.Do(t, err)
+	if in == nil {
+		return said(a)
+	}
+	defer in.Release()
+	var words []string
+	for line := range strings.Lines(string(must.Get(os.ReadFile(filepath.Join(m.dir, "asked")))(t))) {
+		if !strings.HasPrefix(line, "venv ") && !strings.HasSuffix(line, " pytest\n") {
+			words = append(words, strings.Fields(line)...)
+		}
+	}
+	words = slices.DeleteFunc(words, func(w string) bool {
+		return w == in.Python || strings.HasSuffix(w, ".txt") || slices.Contains([]string{"pip", "install", "--python", "-r", "--frozen", "--no-install-project"}, w)
+	})
+	return strings.NewReplacer(a.Work(), "WORK", filepath.Join(m.cfg.Dir, in.Name, "files"), "COPY").Replace(strings.Join(words, " "))
+}
+
+func tests(e *labmesh.Environment) labmesh.Spec {
+	spec := runs("", e)
+	spec.Kind, spec.Config = labmesh.Test, []byte(`{"test_file": "test_a.py"}`)
+	return spec
+}
+
+// TestAPackageWithASourceIsNotTakenFromTheIndex, where its name may be a stranger's, or an old release.
+func TestAPackageWithASourceIsNotTakenFromTheIndex(t *testing.T) {
+	t.Parallel()
+	const (
+		app   = "[project]\nname = 'app'\ndependencies = [\"My_Core[fast]>=1; os_name == 'posix'\"]\n"
+		core  = "[project]\nname = 'my-core'\ndependencies = ['needed']\noptional-dependencies = {fast = ['quick'], slow = ['no']}\n"
+		space = "[tool.uv.workspace]\nmembers = ['libs/*']\n"
+	)
+	for name, c := range map[string]struct{ config, found, asked string }{
+		"a member":     {app + space + "[tool.uv.sources]\nmy-core = {workspace = true}\n", "needed quick", "-e COPY/libs/core needed quick"},
+		"a bare root":  {space, "needed", "-e COPY/libs/core needed"},
+		"a path":       {app + "[tool.uv.sources.my_core]\npath = './libs/core'\n", "needed quick", "-e COPY/libs/core needed quick"},
+		"of Poetry":    {app + "[tool.poetry.dependencies]\nmy-core = {path = 'libs/core', develop = true}\n", "needed quick", ""},
+		"of PDM":       {"[dependency-groups]\ntest = ['-e file:///${PROJECT_ROOT}/libs/core#egg=my-core']\n", "needed", ""},
+		"of Hatch":     {"[project]\ndependencies = ['my-core[fast] @ {root:uri}/libs/core']\n", "needed quick", ""},
+		"not sent":     {app + "[tool.uv.sources]\nmy-core = {path = '../core'}\n", "", ""},
+		"a wheel":      {app + "[tool.uv.sources]\nmy-core = {path = 'c.whl'}\n", "my-core[fast] @ file://WORK/c.whl ; os_name == 'posix'", ""},
+		"git":          {app + "[tool.uv.sources]\nmy-core = {git = 'git@ex.org:a/b', tag = 'v1', subdirectory = 'c'}\n", "my-core[fast] @ git+ssh://git@ex.org/a/b@v1#subdirectory=c ; os_name == 'posix'", ""},
+		"only on macs": {app + "[tool.uv.sources]\nmy-core = {path = 'libs/core', marker = 'sys_platform == \"darwin\"'}\n", "My_Core[fast]>=1; os_name == 'posix'", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			files := []string{"pyproject.toml", c.config, "libs/core/pyproject.toml", core, "libs/core/data/pyproject.toml", "[broken", "c.whl", ""}
+			if got := installs(t, tests(nil), files...); got != c.found {
+				t.Errorf("without a flag: %q, want %q", got, c.found)
+			}
+			if c.asked == "" {
+				return
+			}
+			if got := installs(t, runs("python3", asks("pyproject.toml")), files...); got != c.asked {
+				t.Errorf("asked for: %q, want %q", got, c.asked)
+			}
+		})
+	}
+}
+
+// lock is cut from one that uv 0.12 wrote.
+const lock = `version = 1
+
+[manifest]
+members = [
+    "acme",
+    "acme-core",
+]
+
+[[package]]
+name = "acme"
+version = "1.0"
+source = { virtual = "." }
+
+[package.dev-dependencies]
+docs = [
+    { name = "nope" },
+]
+test = [
+    { name = "nope" },
+]
+
+[[package]]
+name = "acme-core"
+source = { editable = "core" }
+
+[package.optional-dependencies]
+testing = [
+    { name = "nope" },
+]
+
+[[package]]
+name = "nope"
+version = "1"
+source = { registry = "https://pypi.org/simple" }
+
+[package.optional-dependencies]
+tests = [
+    { name = "more" },
+]
+`
+
+func TestALockIsInstalledWhereTheMachineLacksSomething(t *testing.T) {
+	t.Parallel()
+	for config, want := range map[string]string{
+		"[dependency-groups]\ntest = ['nope']\n":                                   "sync --all-packages --extra=testing --group=test --no-install-package=acme-core",
+		"[project]\ndependencies = ['pip']\n[dependency-groups]\ndev = ['nope']\n": "",
+	} {
+		if got := installs(t, tests(nil), "uv.lock", strings.ReplaceAll(lock, "\n", "\r\n"), "pyproject.toml", config); got != want {
+			t.Errorf("%s: %q, want %q", config, got, want)
+		}
+	}
+}
+
+// TestTheMembersOfALockAreThoseOfTheBundle, and not what the first task had in a work directory that is gone.
+func TestTheMembersOfALockAreThoseOfTheBundle(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, `cp core/version "$UV_PROJECT_ENVIRONMENT"; pwd >"$UV_PROJECT_ENVIRONMENT/from"`, "uv", uv)
+	for _, version := range []string{"1", "2"} {
+		spec := runs("python3", asks("uv.lock"))
+		spec.Bundle = strings.Repeat(version, 64)
+		in := must.Get(m.all.Install(t.Context(), m.attempt(spec, "uv.lock", lock, "pyproject.toml", "", "core/version", version), func() {}))(t)
+		read := func(name string) string { return string(must.Get(os.ReadFile(filepath.Join(in.Bin, "..", name)))(t)) }
+		if !strings.HasPrefix(read("from"), m.cfg.Dir) || read("version") != version {
+			t.Errorf("bundle %s has version %s, from %s", version, read("version"), read("from"))
+		}
+		in.Release()
+	}
+}
