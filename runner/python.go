@@ -42,6 +42,7 @@ type pythons struct {
 	found  map[string]string    // by what was asked: an interpreter
 	asked  map[string]time.Time // when none would do
 	active map[string]*pythons  // by the interpreters of virtual environments that were active at a submit
+	since  time.Time            // when the programs of such an environment had last changed
 }
 
 // newPythons lists the interpreters that a node with this environment may use,
@@ -73,9 +74,13 @@ func (p *pythons) of(a worker.Attempt) *pythons {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	var changed time.Time // pytest may have been installed since, or removed
+	if info, err := os.Stat(in.Bin); err == nil {
+		changed = info.ModTime()
+	}
 	own := p.active[in.Python]
-	if own == nil {
-		own = &pythons{candidates: append([]string{in.Python}, p.candidates...), env: p.env, as: p.as, found: map[string]string{}, asked: map[string]time.Time{}}
+	if own == nil || !own.since.Equal(changed) {
+		own = &pythons{since: changed, candidates: append([]string{in.Python}, p.candidates...), env: p.env, as: p.as, found: map[string]string{}, asked: map[string]time.Time{}}
 		if p.active == nil {
 			p.active = map[string]*pythons{}
 		}
