@@ -45,13 +45,16 @@ var looseSigns = []*regexp.Regexp{
 // packaged is in the files of a project that can be installed.
 var packaged = regexp.MustCompile(`(?m)^\[(project|build-system|tool\.poetry|tool\.flit\.metadata|metadata|options)\]|setup\(`)
 
-// editable prints the path of an interpreter, and as name=directory the packages that finders of editable installs know.
+// editable prints the path of an interpreter, and as name=directory the packages that finders of editable installs know: those of
+// setuptools, and of the library editables, which PDM and Hatch use.
 const editable = `import sys
 print(*sys.path, sep="\n")
 for f in sys.meta_path:
     known = getattr(sys.modules.get(getattr(f, "__module__", "")), "MAPPING", None)
     if isinstance(known, dict):
         print(*("%s=%s" % package for package in known.items()), sep="\n")
+    for name, file in dict(getattr(f, "__dict__", {}).get("_redirections", ())).items():
+        print("%s=%s" % (name, file.rpartition("/" if file.endswith("/__init__.py") else ".")[0]))
 `
 
 // ofPython matches the directories of an interpreter or a virtual environment, which may lie in a project.
@@ -101,10 +104,15 @@ func (p *Suite) Project(ctx context.Context) Project {
 	found.Installed = Installed{installedFrom(p.Root, p.Paths, append(slices.Clone(seen), here)), renamedIn(p.Root, packages)}
 	maps.Copy(found.Installed.Packages, linked)
 	g := guesser{p, &found, seen, standard, installed}
+	projects := []string{p.Root}
 	for _, t := range p.Paths {
 		at, _, _ := strings.Cut(t, "::")
 		g.around(at)
+		if dir, _ := projectOf(p.Root, at); dir != "" {
+			projects = append(projects, dir)
+		}
 	}
+	g.members(projects)
 	if len(found.Built) > 0 {
 		found.Installed = Installed{}
 	}

@@ -1,0 +1,56 @@
+package detect
+
+import (
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// How a pyproject.toml names other projects that it takes packages from.
+var (
+	memberList = regexp.MustCompile(`(?m)^\[tool\.uv\.workspace\].*\n(?:(?:[^\[\n].*)?\n)*?\s*members\s*=\s*\[([^\]]*)`)
+	memberWord = regexp.MustCompile(`["']([^"']+)["']`)
+	memberPath = regexp.MustCompile(`=\s*\{[^}\n]*\bpath\s*=\s*["']([^"']+)|(?:file:///\$\{PROJECT_ROOT\}|\{root:uri\})/([^\s"'#;]+)`)
+)
+
+// membersOf are the projects that the one in a directory takes packages from, by their paths or as members of a workspace of uv.
+// All are seen from root.
+func membersOf(root, dir string) (all []string) {
+	for todo := []string{dir}; len(todo) > 0; todo = todo[1:] {
+		text := headOf(filepath.Join(root, todo[0]), "pyproject.toml")
+		for _, m := range slices.Concat(memberWord.FindAllStringSubmatch(group(memberList, text), -1), memberPath.FindAllStringSubmatch(text, -1)) {
+			found, _ := fs.Glob(os.DirFS(root), path.Join(todo[0], strings.Join(m[1:], ""))) // a bad pattern names nothing
+			for _, at := range found {
+				if project, _ := projectOf(root, at); project == filepath.Join(root, at) && at != "." && !slices.Contains(all, at) {
+					all, todo = append(all, at), append(todo, at)
+				}
+			}
+		}
+	}
+	return all
+}
+
+// members guesses the directories of the projects that some others take packages from. Where anything of the root is installed
+// here, Python has said which count.
+func (g *guesser) members(of []string) {
+	if len(g.found.Installed.Distributions) > 0 {
+		return
+	}
+	root := g.suite.Root
+	slices.Sort(of)
+	for _, dir := range slices.Compact(of) {
+		dir, _ = filepath.Rel(root, dir) // it is there
+		for _, member := range membersOf(root, filepath.ToSlash(dir)) {
+			g.around(member)
+			sources, _ := sourcesOf(root, member)
+			if at := filepath.Join(root, member); !slices.ContainsFunc(sources, isDir) && !slices.Contains(g.seen, at) && g.suite.sourceDir(at) != "" {
+				g.seen = append(g.seen, at)
+				g.add(member)
+			}
+		}
+	}
+}
