@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net"
 	"net/url"
+	"path/filepath"
 
 	"github.com/labmesh/labmesh"
 	suiterun "github.com/labmesh/labmesh/suite/run"
@@ -22,6 +23,9 @@ func (r *testRun) activateThere(ctx context.Context, task *labmesh.Spec) {
 	}
 	if !told && at != "" {
 		r.a.note("labmesh: tests run in %s on workers that can read it; with --requirements none they do not", printable(at))
+	}
+	if idle := idleEnvironment(r.p.Root); !told && at == "" && idle != "" && r.p.Framework == suiterun.Pytest {
+		r.a.note("labmesh: tests do not run in %s: activate it, or begin with `uv run`, `poetry run` or the like", printable(idle))
 	}
 	if r.p.Framework == suiterun.Pytest && environment.HasPytest(at) && (isLoopback(r.c.URL()) || nodeHere(r.a.lookup)) {
 		if status, err := r.c.Glance(ctx); err == nil { // else the submit says what is wrong
@@ -43,6 +47,16 @@ func activate(task *labmesh.Spec, framework suiterun.Framework, getenv func(stri
 	text, _ := json.Marshal(vars) // they are strings
 	setUnlessGiven(task, environment.CondaVariable, string(text))
 	return vars["CONDA_PREFIX"]
+}
+
+// idleEnvironment is a virtual environment with pytest in this directory or in root; "" where there is none.
+func idleEnvironment(root string) string {
+	for _, at := range []string{".venv", "venv", filepath.Join(root, ".venv"), filepath.Join(root, "venv")} {
+		if environment.HasPytest(at) {
+			return at
+		}
+	}
+	return ""
 }
 
 func isLoopback(address string) bool {

@@ -197,3 +197,18 @@ func TestTheOrderOfFilesGoesWithAWholeSuiteAlone(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEnvironmentOfTheProjectThatIsNotActiveIsNamed(t *testing.T) {
+	t.Parallel()
+	root := tree(t, map[string]string{".venv/bin/pytest": ""})
+	for name, task := range map[string]labmesh.Spec{
+		"nothing is said": {}, "another is active": {Env: map[string]string{"VIRTUAL_ENV": "/other"}}, "--requirements": {Environment: &labmesh.Environment{}},
+	} {
+		var notes strings.Builder
+		a := newApp(strings.NewReader(""), io.Discard, &notes, func(string) (string, bool) { return "", false })
+		r := &testRun{a: a, p: testPlan{Suite: detect.Suite{Framework: suiterun.Pytest, Root: root}}}
+		if r.activateThere(t.Context(), &task); strings.Contains(notes.String(), "do not run in "+root+"/.venv") != (name == "nothing is said") {
+			t.Errorf("%s: %q", name, notes.String())
+		}
+	}
+}

@@ -13,7 +13,10 @@ import (
 var noTopModule = regexp.MustCompile(`No module named '(\w+)'`)
 
 // failedFor has the module or program that a test lacks.
-var failedFor = regexp.MustCompile(noTopModule.String() + `|"([\w.+-]+)": executable file not found|([\w.+-]+): command not found`)
+var failedFor = regexp.MustCompile(noTopModule.String() + `|"([\w.+-]+)": executable file not found|([\w.+-]+): command not found|\bsh: \d+: ([\w.+-]+): not found|\bspawn(?:Sync)? ([\w.+-]+) ENOENT`)
+
+// notStarted has a program that subprocess has not found. Its words are those for any file.
+var notStarted = regexp.MustCompile(`(?s)()raise child_exception_type.*?No such file or directory: '([\w.+-]+)'`)
 
 // skippedFor has it also in the usual words for skipping it.
 var skippedFor = regexp.MustCompile(`(?im)` + failedFor.String() + `|` +

@@ -182,7 +182,7 @@ func (h *hinter) ofMachine(message string) []string {
 			return []string{printable(name) + " is on this machine, and not on that worker: name it by a relative path within what is sent, or choose workers by --tag"}
 		}
 	}
-	return h.has.lacked(failedFor, reason)
+	return append(h.has.lacked(failedFor, reason), h.has.lacked(notStarted, message)...)
 }
 
 // ofPackage is a guess where a file is missed under a name that tells nothing.

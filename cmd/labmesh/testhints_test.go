@@ -84,3 +84,23 @@ func TestAHintSaysThatTheNodeHasItsPort(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailureForAProgramOfThisMachineGetsAHint(t *testing.T) {
+	t.Parallel()
+	root := tree(t, map[string]string{"test_a.py": ""})
+	bin := t.TempDir()
+	must.WriteProgram(t, bin+"/dot", "#!/bin/sh\n")
+	const noFile = "E   FileNotFoundError: [Errno 2] No such file or directory: 'dot'\n"
+	for message, want := range map[string]bool{
+		">   raise child_exception_type(errno_num, err_msg, err_filename)\n" + noFile: true,
+		">   open('dot')\n" + noFile:   false,
+		"/bin/sh: 1: dot: not found":   true,
+		"Error: spawnSync dot ENOENT":  true,
+		"/bin/sh: 1: neato: not found": false,
+	} {
+		h := hinter{ship: &shipping{root: root}, here: root, has: equipment{programs: []string{bin}}}
+		if got := h.of(message); strings.Contains(strings.Join(got, ""), "seems to lack dot") != want {
+			t.Errorf("%s: %q", message, got)
+		}
+	}
+}
