@@ -19,47 +19,70 @@ const (
 	installsBytes = 4 << 10                 // of what one prints: what is said of an installation comes first
 )
 
-// tellInstalls passes on what the machines of a suite say of what they install for it, for as long as they do. What it
-// returns ends and joins that.
-func tellInstalls(ctx context.Context, c *client.Client, suite string, note func(format string, args ...any)) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
+// installTeller passes on what the machines of a suite say of what they install for it.
+type installTeller struct {
+	c     *client.Client
+	suite string
+	note  func(format string, args ...any)
+
+	told       map[string]bool
+	installing bool // a machine was at it when it looked last
+	over       bool
+}
+
+// tellInstalls does so for as long as they install. What it returns ends and joins that, with a last look where more was
+// to come, or the suite has failed: a package that was not installed may be why.
+func tellInstalls(ctx context.Context, c *client.Client, suite string, note func(format string, args ...any)) (stop func(failed bool)) {
+	t := &installTeller{c: c, suite: suite, note: note, told: map[string]bool{}}
+	looking, cancel := context.WithCancel(ctx)
 	var telling sync.WaitGroup
 	telling.Go(func() {
-		told := map[string]bool{}
-		for wait := installsFirst; ; wait = min(2*wait, installsMax) {
+		for wait := installsFirst; !t.over; wait = min(2*wait, installsMax) {
 			select {
 			case <-time.After(wait):
-			case <-ctx.Done():
-				return
-			}
-			list, err := c.Tasks(ctx, client.TaskQuery{Text: labmesh.SuiteTaskPrefix + suite, Type: labmesh.Test, Limit: installsTasks})
-			if err != nil || len(list.Tasks) == 0 {
-				continue
-			}
-			installing, begun := false, false
-			for _, t := range list.Tasks {
-				if t.Status == labmesh.Pending || t.Status == labmesh.Assigned {
-					continue
-				}
-				lines := installLines(ctx, c, t.ID)
-				if t.Status == labmesh.Running && len(lines) == 1 { // which says that it begins
-					installing = true
-				} else {
-					begun = true
-				}
-				for _, line := range lines {
-					if key := string(t.Worker) + line; !told[key] {
-						told[key] = true
-						note("labmesh: on %s: %s", printable(string(t.Worker)), printable(line))
-					}
-				}
-			}
-			if begun && !installing {
+				t.look(looking)
+			case <-looking.Done():
 				return
 			}
 		}
 	})
-	return func() { cancel(); telling.Wait() }
+	return func(failed bool) {
+		cancel()
+		if telling.Wait(); t.installing || failed && !t.over {
+			last, cancel := context.WithTimeout(ctx, installsFirst)
+			defer cancel()
+			t.look(last)
+		}
+	}
+}
+
+// look tells what is new.
+func (t *installTeller) look(ctx context.Context) {
+	list, err := t.c.Tasks(ctx, client.TaskQuery{Text: labmesh.SuiteTaskPrefix + t.suite, Type: labmesh.Test, Limit: installsTasks})
+	if err != nil {
+		return
+	}
+	installing, begun := false, false
+	for _, task := range list.Tasks {
+		if task.Status == labmesh.Pending || task.Status == labmesh.Assigned {
+			continue
+		}
+		lines := installLines(ctx, t.c, task.ID)
+		if task.Status == labmesh.Running && len(lines) == 1 { // which says that it begins
+			installing = true
+		} else {
+			begun = true
+		}
+		for _, line := range lines {
+			if key := string(task.Worker) + line; !t.told[key] {
+				t.told[key] = true
+				t.note("labmesh: on %s: %s", printable(string(task.Worker)), printable(line))
+			}
+		}
+	}
+	if ctx.Err() == nil { // else it has not read all
+		t.installing, t.over = installing, begun && !installing
+	}
 }
 
 // installLines are the lines that a worker wrote before a task's program printed something.

@@ -159,8 +159,9 @@ func (r *testRun) follow(ctx context.Context, id labmesh.TaskID, owns bool) erro
 		}
 	}}, &lineWriter{line: func(line string) { screen.note("%s", line) }})
 	told := tellInstalls(work, c, strings.TrimPrefix(string(id), api.SuiteTaskPrefix), screen.note)
-	err := watch.Wait(work, []labmesh.TaskID{id}, true, func(client.Verdict) {})
-	told()
+	failed := false
+	err := watch.Wait(work, []labmesh.TaskID{id}, true, func(v client.Verdict) { failed = v.Status == labmesh.Failed })
+	told(failed)
 	_ = end(ctx, err == nil) // the report has all that counts
 	screen.end()
 	if ctx.Err() != nil && work.Err() != nil && (!owns || errors.Is(context.Cause(ctx), errHungUp)) {
