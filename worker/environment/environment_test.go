@@ -476,3 +476,16 @@ func TestPipInstallsAndOtherMachinesHaveItFromThere(t *testing.T) {
 	must.Do(t, os.RemoveAll(wheels)) // it cannot install that itself
 	greet(second, "1 package had from other in ")
 }
+
+func TestAVirtualEnvironmentOfTheMachineHidesItsBaseAsBefore(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, "", "uv", uv)
+	must.Do(t, exec.CommandContext(t.Context(), python, "-m", "venv", "--without-pip", filepath.Join(m.dir, "own")).Run())
+	m.cfg.Python = func(context.Context, bool) string { return filepath.Join(m.dir, "own", "bin", "python") }
+	m.open()
+	in := must.Get(m.all.Install(t.Context(), m.attempt(runs("a.py", nil), "requirements.txt", "nope\n"), func() {}))(t)
+	defer in.Release()
+	if exec.CommandContext(t.Context(), in.Python, "-c", "import pip").Run() == nil {
+		t.Error("a task finds what the machine's interpreter does not")
+	}
+}

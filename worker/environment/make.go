@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 
 	"github.com/labmesh/labmesh/worker"
@@ -108,7 +109,8 @@ func (m *maker) withConda(ctx context.Context) error {
 
 // withPython makes a virtual environment, by uv where that is installed.
 func (m *maker) withPython(ctx context.Context) error {
-	args, err := m.requirements()
+	rounds := byHash(m.lines)
+	args, err := m.requirements(rounds[0])
 	if err != nil {
 		return err
 	}
@@ -132,8 +134,11 @@ func (m *maker) withPython(ctx context.Context) error {
 			return err
 		}
 	}
-	if len(args) > 0 {
-		if err := m.run(ctx, m.at, nil, append(pip, args...)...); err != nil {
+	for _, lines := range rounds {
+		if args, err = m.requirements(lines); err == nil && len(args) > 0 {
+			err = m.run(ctx, m.at, nil, append(pip, args...)...)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -186,7 +191,7 @@ func (m *maker) bare(ctx context.Context) error {
 // beside are the arguments by which an environment that nobody asked for also has what the machine's interpreter finds:
 // the task may rely on packages that no file names.
 func (m *maker) beside() []string {
-	if m.found {
+	if m.found && !m.python.Virtual {
 		return []string{"--system-site-packages"}
 	}
 	return nil
@@ -201,18 +206,28 @@ func (m *maker) besideVirtual(ctx context.Context) error {
 	return m.run(ctx, m.dir, nil, append([]string{"/bin/sh", "-c", script, "sh", filepath.Join(m.dir, pythonName)}, m.python.Sites...)...)
 }
 
-// requirements are the arguments of pip that name all packages.
-func (m *maker) requirements() (args []string, err error) {
+// byHash parts lines where only some packages have hashes: pip takes those alone, and then the others. Both get the options.
+func byHash(lines []string) [][]string {
+	hashed := func(line string) bool { return strings.Contains(line, " --hash") }
+	plain := func(line string) bool { return !hashed(line) && !strings.HasPrefix(line, "-") }
+	if !slices.ContainsFunc(lines, hashed) || !slices.ContainsFunc(lines, plain) {
+		return [][]string{lines}
+	}
+	return [][]string{slices.DeleteFunc(slices.Clone(lines), plain), slices.DeleteFunc(slices.Clone(lines), hashed)}
+}
+
+// requirements are the arguments of pip that name the files and directories of the plan, and some lines.
+func (m *maker) requirements(lines []string) (args []string, err error) {
 	for _, name := range m.files {
 		args = append(args, "-r", filepath.Join(m.at, name))
 	}
 	for _, dir := range m.own {
 		args = append(args, "-e", from(m.at, dir))
 	}
-	if len(m.lines) > 0 {
+	if len(lines) > 0 {
 		file := filepath.Join(m.a.Tmp(), packageName)
 		args = append(args, "-r", file)
-		err = m.a.WriteShared(file, []byte(strings.ReplaceAll(strings.Join(m.lines, "\n"), theBundle, m.at)+"\n"))
+		err = m.a.WriteShared(file, []byte(strings.ReplaceAll(strings.Join(lines, "\n"), theBundle, m.at)+"\n"))
 	}
 	return args, err
 }

@@ -148,3 +148,12 @@ func TestTheMembersOfALockAreThoseOfTheBundle(t *testing.T) {
 		in.Release()
 	}
 }
+
+// TestPackagesWithHashesAreInstalledApart: beside them pip refuses any other.
+func TestPackagesWithHashesAreInstalledApart(t *testing.T) {
+	t.Parallel()
+	got := installs(t, tests(nil), "requirements.txt", "--pre\na==1 \\\n    --hash=sha256:0\n", "requirements-test.txt", "b\n")
+	if want := "--pre a==1 --hash=sha256:0 --pre b"; got != want {
+		t.Errorf("%q, want %q", got, want)
+	}
+}
