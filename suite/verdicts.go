@@ -259,11 +259,15 @@ func proves(r, failed Run) bool {
 	return r.Try > failed.Try && r.Verdict != labmesh.TestSkipped && r.Verdict != labmesh.TestXFailed
 }
 
+// waits are why a chunk may end before a worker has tried it. Any other that has not started could not, as where what it needs is not installed.
+var waits = []labmesh.Cause{"", labmesh.CauseQueue, labmesh.CauseDeadline, labmesh.CauseDependency, labmesh.CauseWorkerLost}
+
 // brokeOff takes in that a chunk ended before a case did. It settles the case, and reports that, if the case was the next
 // one of too many such chunks: whatever ends with a worker, a case that takes its worker with it must not go round for ever.
 func (v *verdicts) brokeOff(it *item, c *chunk, src Source, end End, first bool, workers int) (over bool) {
 	infra := end.Cause.Infra() && end.Cause != labmesh.CauseWorkerLost || end.OK && c.unheard // it may not have had the case
-	own := !c.blind && (!c.Large || c.seen > 0) && end.Cause != labmesh.CauseCancelled && !infra && end.Started && (first || c.seen == 0 && end.Cause != labmesh.CauseWorkerLost)
+	tried := end.Started || !slices.Contains(waits, end.Cause)
+	own := !c.blind && (!c.Large || c.seen > 0) && end.Cause != labmesh.CauseCancelled && !infra && tried && (first || c.seen == 0 && end.Cause != labmesh.CauseWorkerLost)
 	if own {
 		it.strikes++
 		if !slices.Contains(it.struck, c.Worker) {

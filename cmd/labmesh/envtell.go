@@ -95,7 +95,7 @@ func installLines(ctx context.Context, c *client.Client, id labmesh.TaskID) (lin
 	text, _ := io.ReadAll(io.LimitReader(r, installsBytes)) // what there is
 	for line := range strings.Lines(string(text)) {
 		said, ours := strings.CutPrefix(strings.TrimSpace(line), "[labmesh: ")
-		if !ours {
+		if !ours || !strings.HasSuffix(said, "]") { // as the many lines of a tool, which the error sums up
 			break
 		}
 		lines = append(lines, strings.TrimSuffix(said, "]"))

@@ -61,6 +61,8 @@ type fakeMachine struct {
 	imports   time.Duration     // that it takes longer to collect
 	lacks     map[string]string // why tests fail, by their ids
 	unable    labmesh.Cause     // by which all its tasks end
+	unstarted bool              // they do so before they start
+	collects  bool              // but for those that collect
 	mended    time.Time         // when that is over; zero for never
 	skips     map[string]string // reasons, by the ids of tests
 	clashes   string            // the test at which a chunk gives way, if it may
@@ -166,10 +168,12 @@ func (m *fakeMesh) run(t *fakeTask, s labmesh.Spec) {
 	if err := json.Unmarshal(s.Config, &c); err != nil {
 		panic(err)
 	}
-	if w := cmp.Or(s.Requirements.WorkerID, m.workers[0]); m.machines[w].unable != "" && (m.machines[w].mended.IsZero() || time.Now().Before(m.machines[w].mended)) {
+	if w := cmp.Or(s.Requirements.WorkerID, m.workers[0]); m.machines[w].unable != "" && !(c.Collect && m.machines[w].collects) && (m.machines[w].mended.IsZero() || time.Now().Before(m.machines[w].mended)) {
 		time.Sleep(time.Second)
 		m.mu.Lock()
-		if cause := m.machines[w].unable; cause != labmesh.CauseDependency && cause != labmesh.CauseQueue {
+		if cause := m.machines[w].unable; cause == labmesh.CauseEnvironment || m.machines[w].unstarted { // which is installed before a task starts
+			t.Worker = api.Text(w)
+		} else if cause != labmesh.CauseDependency && cause != labmesh.CauseQueue {
 			t.Worker, t.Started = api.Text(w), api.Time{Time: time.Now()}
 		}
 		m.mu.Unlock()

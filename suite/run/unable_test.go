@@ -1,6 +1,8 @@
 package run_test
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -39,7 +41,9 @@ func TestOneAbleWorkerIsEnough(t *testing.T) {
 					m.machines[w] = fakeMachine{unable: labmesh.CauseEnvironment}
 				}
 				delete(m.machines, able)
-				rep, err := run.Run(t.Context(), ofThree(m, framework))
+				ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+				defer cancel()
+				rep, err := run.Run(ctx, ofThree(m, framework))
 				if passed := err == nil && rep.OK() && rep.Counts.Passed == 3; passed != (able != "none") || len(m.specs) > 20 {
 					t.Errorf("%s, %s is able: %+v in %d tasks, %v", framework, able, rep.Counts, len(m.specs), err)
 				}
@@ -191,5 +195,30 @@ func TestAFullDiskCountsAgainstNoTest(t *testing.T) {
 				t.Errorf("on %v: %+v after %s, %v", workers, rep.Counts, rep.Took, err)
 			}
 		})
+	}
+}
+
+// TestASuiteEndsWhateverItsChunksFailFor, and however early they do.
+func TestASuiteEndsWhateverItsChunksFailFor(t *testing.T) {
+	t.Parallel()
+	for _, cause := range []labmesh.Cause{
+		labmesh.CauseExit, labmesh.CauseSignal, labmesh.CauseTimeout, labmesh.CauseProgram, labmesh.CauseConfig, labmesh.CauseSpawn, labmesh.CauseOffer,
+		labmesh.CauseOOM, labmesh.CauseQuota, labmesh.CauseBundle, labmesh.CauseWorker, labmesh.CauseEnvironment, labmesh.CauseCancelled, "of a later version",
+	} {
+		for _, framework := range run.Frameworks() {
+			for i := range 8 {
+				synctest.Test(t, func(t *testing.T) {
+					m := newFake([]labmesh.WorkerID{"w1", "w2"}[:1+i&1]...)
+					defer m.wg.Wait()
+					broken := fakeMachine{unable: cause, unstarted: i&2 > 0, collects: i&4 > 0}
+					m.machines = map[labmesh.WorkerID]fakeMachine{"w1": broken, "w2": broken}
+					ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+					defer cancel()
+					if rep, err := run.Run(ctx, ofThree(m, framework)); err == nil && rep.OK() || ctx.Err() != nil || len(m.specs) > 100 {
+						t.Errorf("%s on %d workers, %+v: %d tasks, %v", framework, len(m.workers), broken, len(m.specs), cmp.Or(ctx.Err(), err))
+					}
+				})
+			}
+		}
 	}
 }
