@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/labmesh/labmesh/worker"
@@ -17,6 +18,7 @@ import (
 const (
 	linkedFiles = 1000
 	linkedBytes = 32 << 20
+	linksAtOnce = 200 // by one command
 )
 
 // setupName is what the line of a task's own is called where a tool has a name.
@@ -74,6 +76,7 @@ type left struct {
 	before, after   string
 	copied, removed bytes.Buffer
 	linked          []string
+	split           []string // large directories that are made, and whose entries are linked
 }
 
 // compare looks at a directory that is on both sides.
@@ -106,7 +109,7 @@ func (l *left) compare(dir string) error {
 			l.removed.WriteString(name + "\x00")
 		}
 		if d.IsDir() && large(filepath.Join(l.after, name)) {
-			l.linked = append(l.linked, name)
+			l.link(name, leadingBack(l.after, name))
 		} else {
 			l.copied.WriteString(name + "\x00")
 		}
@@ -115,6 +118,38 @@ func (l *left) compare(dir string) error {
 		l.removed.WriteString("./" + filepath.Join(dir, name) + "\x00")
 	}
 	return nil
+}
+
+// link has what was left linked, but for some links in it, which are copied.
+func (l *left) link(name string, back []string) {
+	switch {
+	case slices.Contains(back, name):
+		l.copied.WriteString(name + "\x00")
+	case slices.ContainsFunc(back, func(link string) bool { return strings.HasPrefix(link, name+"/") }):
+		l.split = append(l.split, name)
+		entries, _ := os.ReadDir(filepath.Join(l.after, name)) // it has just been read
+		for _, d := range entries {
+			l.link(name+"/"+d.Name(), back)
+		}
+	default:
+		l.linked = append(l.linked, name)
+	}
+}
+
+// leadingBack are the links in a directory of root that lead to the rest of root, as to the packages of a workspace of npm.
+// Through a shared directory a program would find those twice: in its work directory, and in root.
+func leadingBack(root, dir string) (links []string) {
+	root, _ = filepath.EvalSymlinks(root) // without it nothing is found
+	_ = fs.WalkDir(os.DirFS(root), filepath.Clean(dir), func(name string, d fs.DirEntry, _ error) error {
+		if d != nil && d.Type() == fs.ModeSymlink {
+			to, _ := filepath.EvalSymlinks(filepath.Join(root, name)) // one to nowhere does not
+			if strings.HasPrefix(to+"/", root+"/") && !strings.HasPrefix(to+"/", filepath.Join(root, dir)+"/") {
+				links = append(links, "./"+name)
+			}
+		}
+		return nil
+	})
+	return links
 }
 
 // same reports whether nothing was written to a file since it was copied.
@@ -150,11 +185,20 @@ func (l *left) script() []byte {
 	if l.removed.Len() > 0 {
 		fmt.Fprintf(&b, "xargs -0 rm -rf -- <%s\n", quote(filepath.Join(home, removeName)))
 	}
+	for _, dir := range l.split {
+		fmt.Fprintf(&b, "mkdir %s\n", quote(dir))
+	}
 	if l.copied.Len() > 0 {
 		fmt.Fprintf(&b, "tar -C %s --null -T %s -cf - | tar -xpf -\n", quote(l.after), quote(filepath.Join(home, copyName)))
 	}
+	into := map[string][]string{}
 	for _, name := range l.linked {
-		fmt.Fprintf(&b, "ln -s %s %s\n", quote(filepath.Join(l.after, name)), quote(name))
+		into[filepath.Dir(name)] = append(into[filepath.Dir(name)], quote(filepath.Join(l.after, name)))
+	}
+	for dir, all := range into {
+		for some := range slices.Chunk(all, linksAtOnce) {
+			fmt.Fprintf(&b, "ln -s %s %s\n", strings.Join(some, " "), quote("./"+dir))
+		}
 	}
 	return b.Bytes()
 }

@@ -157,3 +157,18 @@ func TestPackagesWithHashesAreInstalledApart(t *testing.T) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
+
+// TestALinkToTheProjectLeadsToTheWorkDirectory, also from a directory that tasks share.
+func TestALinkToTheProjectLeadsToTheWorkDirectory(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, "")
+	const line = `mkdir -p node_modules/@a/other node_modules/.bin; cd node_modules; seq 1100 | xargs touch; ln -s ../../core @a/core; ln -s ../@a/core/cli .bin/cli; ln -s ../7 .bin/seven`
+	a := m.attempt(runs("x", &labmesh.Environment{Setup: line}), "core/cli", "")
+	in := must.Get(m.all.Install(t.Context(), a, func() {}))(t)
+	defer in.Release()
+	for name, own := range map[string]bool{"@a/core": true, ".bin/cli": true, "@a/other": false, ".bin/seven": false, "1100": false} {
+		if to, err := filepath.EvalSymlinks(filepath.Join(a.Work(), "node_modules", name)); err != nil || strings.HasPrefix(to, a.Work()) != own {
+			t.Errorf("%s leads to %s, %v", name, to, err)
+		}
+	}
+}
