@@ -437,7 +437,7 @@ func (o other) Fetch(ctx context.Context, key, dir string) (string, error) {
 	if from == "" {
 		return "", nil
 	}
-	out, err := exec.CommandContext(ctx, "sh", "-c", `cp -a "$1" "$2" && rm "$2"/python/bin/python* "$2"/python/pyvenv.cfg`, "sh", from, dir).CombinedOutput()
+	out, err := exec.CommandContext(ctx, "sh", "-c", `cp -a "$1" "$2" && rm -f "$2"/python/bin/python* "$2"/python/pyvenv.cfg`, "sh", from, dir).CombinedOutput()
 	if err != nil {
 		err = fmt.Errorf("%w: %s", err, out)
 	}
@@ -487,5 +487,27 @@ func TestAVirtualEnvironmentOfTheMachineHidesItsBaseAsBefore(t *testing.T) {
 	defer in.Release()
 	if exec.CommandContext(t.Context(), in.Python, "-c", "import pip").Run() == nil {
 		t.Error("a task finds what the machine's interpreter does not")
+	}
+}
+
+// TestWhatNamesItsDirectoryIsSetUpOnEachMachine that can, as a virtual environment or a build of CMake must be.
+func TestWhatNamesItsDirectoryIsSetUpOnEachMachine(t *testing.T) {
+	t.Parallel()
+	for line, fetched := range map[string]bool{
+		`pwd >log`:                            true,
+		`pwd >run; chmod +x run`:              false,
+		`pwd >CTestTestfile.cmake`:            false,
+		`pwd >a.pth; test -z "$UV_TEST_DOES"`: true,
+	} {
+		first, second := newMachine(t, ""), newMachine(t, "it lacks a tool")
+		second.cfg.Mesh = other{first}
+		second.open()
+		for _, m := range []*machine{first, second} {
+			a := m.attempt(runs("x", &labmesh.Environment{Setup: line}))
+			must.Get(m.all.Install(t.Context(), a, func() {}))(t).Release()
+			if strings.Contains(said(a), "had from other") != (fetched && m == second) {
+				t.Errorf("%s: %q", line, said(a))
+			}
+		}
 	}
 }

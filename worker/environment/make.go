@@ -32,25 +32,23 @@ func (e *Environments) make(ctx context.Context, a worker.Attempt, p *plan, dir 
 	}
 	m := &maker{shell: e.shellOf(a), plan: p, dir: dir, at: a.Work()}
 	r = &record{Key: p.key, Conda: p.conda != "", Lay: p.setup != ""}
-	if p.key != "" && e.cfg.Mesh != nil {
-		if from, err = e.cfg.Mesh.Fetch(ctx, p.key, dir); from != "" && err == nil {
-			err = m.adopt(ctx)
-		}
-		if err != nil && ctx.Err() == nil {
-			e.cfg.Logger.InfoContext(ctx, "an environment of another machine is not used", "from", from, "err", err)
-			from, err = "", removeAll(dir)
-		}
-		if err != nil {
-			return nil, "", err
-		}
+	from, tied, err := m.fetch(ctx, false)
+	if err != nil {
+		return nil, "", err
 	}
 	if from == "" {
 		if err := errors.Join(os.Mkdir(dir, dirMode), e.cfg.Owner.Give(dir)); err != nil {
 			return nil, "", err
 		}
-		if err := m.install(ctx); err != nil {
-			return nil, "", err
+		err = m.install(ctx)
+	}
+	if err != nil && tied && ctx.Err() == nil && removeAll(dir) == nil { // it may do all the same
+		if from, _, _ = m.fetch(ctx, true); from != "" {
+			err = nil
 		}
+	}
+	if err != nil {
+		return nil, "", err
 	}
 	r.Packages = packagesIn(dir)
 	return r, from, r.finish(dir)
