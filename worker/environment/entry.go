@@ -41,6 +41,8 @@ type record struct {
 	Conda    bool             `json:"conda,omitempty"`
 	Marks    map[string]int64 `json:"marks"` // when directories were changed into which packages are installed
 	Lay      bool             `json:"lay,omitempty"`
+	// Activation are the variables that conda sets for its programs.
+	Activation map[string]string `json:"activation,omitempty"`
 }
 
 func readRecord(dir string) (*record, time.Time, error) {
@@ -90,8 +92,7 @@ func (x *entry) whole() bool {
 	if _, err := os.Stat(filepath.Join(x.dir, pythonName)); err != nil {
 		return x.record.Lay
 	}
-	_, err := os.Stat(filepath.Join(x.dir, pythonName, "bin", "python"))
-	return err == nil
+	return x.record.Conda || isFile(filepath.Join(x.dir, pythonName, "bin", "python")) // conda also makes some without
 }
 
 // use notes that x is used.

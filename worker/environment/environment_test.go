@@ -313,25 +313,6 @@ func TestWhatNobodyUsesMakesRoom(t *testing.T) {
 	}
 }
 
-// micromamba behaves as its documents say: it makes an environment of a file at a prefix.
-const micromamba = `#!/bin/sh
-echo "$*" >>"$UV_TEST_LOG"
-exec ` + python + ` -m venv --without-pip "$4"
-`
-
-func TestCondaMakesWhatItsFileNames(t *testing.T) {
-	t.Parallel()
-	m := newMachine(t, "", "micromamba", micromamba)
-	a := m.attempt(runs("python", nil), "environment.yml", "dependencies: [numpy]\n")
-	in, err := m.all.Install(t.Context(), a, func() {})
-	must.Do(t, err)
-	defer in.Release()
-	if in.Env["CONDA_PREFIX"] == "" || in.Env["VIRTUAL_ENV"] != "" || m.asked("create --yes --prefix "+in.Env["CONDA_PREFIX"]+" --file "+a.Work()+"/environment.yml") != 1 {
-		text, _ := os.ReadFile(filepath.Join(m.dir, "asked"))
-		t.Errorf("%+v, asked %s", in, text)
-	}
-}
-
 func TestAVirtualEnvironmentThatIsActiveIsUsed(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, "exit 1", "uv", uv)

@@ -14,15 +14,14 @@ import (
 	"github.com/labmesh/labmesh/worker"
 )
 
-// asksPytest is what an interpreter is asked that is to run tests, as runner/python.go asks it.
-const asksPytest = "import pytest; assert int(pytest.__version__.split('.')[0]) >= 6"
-
 // maker makes one environment.
 type maker struct {
 	*shell
 	*plan
 	dir string // of the environment
 	at  string // where the files of the bundle are
+
+	activation map[string]string // see [record]
 }
 
 // make makes the environment of a plan in dir, or has it from another machine.
@@ -50,7 +49,7 @@ func (e *Environments) make(ctx context.Context, a worker.Attempt, p *plan, dir 
 	if err != nil {
 		return nil, "", err
 	}
-	r.Packages = packagesIn(dir)
+	r.Packages, r.Activation = packagesIn(dir), m.activation
 	return r, from, r.finish(dir)
 }
 
@@ -86,23 +85,6 @@ func (m *maker) install(ctx context.Context) error {
 		err = m.setUp(ctx)
 	}
 	return err
-}
-
-// withConda makes an environment of conda.
-func (m *maker) withConda(ctx context.Context) error {
-	program := m.e.tools.conda()
-	args := []string{program, "env", "create"}
-	if strings.HasPrefix(filepath.Base(program), "micromamba") {
-		args = []string{program, "create", "--yes"}
-	}
-	file := filepath.Join(m.at, m.plan.conda)
-	if err := m.run(ctx, filepath.Dir(file), nil, append(args, "--prefix", filepath.Join(m.dir, pythonName), "--file", file)...); err != nil {
-		return err
-	}
-	if m.tests && m.run(ctx, m.dir, nil, m.python3(), "-c", asksPytest) != nil {
-		return m.run(ctx, m.dir, nil, m.python3(), "-m", "pip", "install", "pytest")
-	}
-	return nil
 }
 
 // withPython makes a virtual environment, by uv where that is installed.

@@ -40,7 +40,6 @@ type plan struct {
 
 var (
 	mentionsPytest = regexp.MustCompile(`(?im)^\s*pytest([^\w.]|$)`)
-	condaPip       = regexp.MustCompile(`(?m)^\s*-\s+["']?-r\s*([^\s"']+)`)
 	projectItself  = regexp.MustCompile(`^\.(?:/)?(?:\[([^\]]*)\])?$`)
 )
 
@@ -79,6 +78,9 @@ func (e *Environments) plan(ctx context.Context, a worker.Attempt, w *want) (*pl
 	}
 	if p.conda != "" && e.tools.conda() == "" {
 		return nil, unusable(fmt.Errorf("%s is for conda, and neither conda, mamba nor micromamba is on this machine: require a worker that has it", p.conda))
+	}
+	if p.conda != "" && w.found && e.hasConda(ctx, p, r) {
+		return nil, nil
 	}
 	if p.conda == "" && (len(w.files) > 0 || w.python != "") {
 		var usable bool
@@ -177,21 +179,6 @@ func (p *plan) identify(a worker.Attempt, r *reader, conda, dir string) {
 	}
 	own := blake3.Sum256(append(sum, here...))
 	p.name = hex.EncodeToString(own[:10])
-}
-
-// condaFile reads a file for conda, which may name some for pip.
-func (r *reader) condaFile(name string) error {
-	text, err := r.text(name)
-	if err != nil {
-		return err
-	}
-	r.note("conda", text)
-	for _, m := range condaPip.FindAllSubmatch(text, -1) {
-		if err := r.requirements(path.Join(path.Dir(name), string(m[1])), false); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // noteAll has the text of files decide what is installed.

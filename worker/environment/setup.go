@@ -36,6 +36,9 @@ func (m *maker) setUp(ctx context.Context) error {
 		at := filepath.Join(m.dir, pythonName)
 		env = append(env, "VIRTUAL_ENV="+at, "PATH="+filepath.Join(at, "bin")+string(filepath.ListSeparator)+m.e.tools.value("PATH"))
 	}
+	for name, value := range m.activation {
+		env = append(env, name+"="+value)
+	}
 	err := m.run(ctx, m.at, env, "/bin/sh", "-c", m.setup)
 	if f, failed := errors.AsType[*failure](err); failed {
 		f.program = setupName

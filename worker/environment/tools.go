@@ -61,7 +61,7 @@ var ofTools = regexp.MustCompile(`^(PIP|UV|CONDA|MAMBA|NPM_CONFIG|npm_config|CAR
 
 // usual is how tools are told not to ask, and not to wait for long for an index that cannot be reached. What the
 // machine or the task says goes before it.
-var usual = []string{"PIP_RETRIES=1", "PIP_NO_INPUT=1", "PIP_DISABLE_PIP_VERSION_CHECK=1", "PIP_ROOT_USER_ACTION=ignore", "PIP_PROGRESS_BAR=off", "UV_HTTP_RETRIES=1", "UV_NO_PROGRESS=1", "CONDA_ALWAYS_YES=1", "MAMBA_ALWAYS_YES=1"}
+var usual = []string{"PIP_RETRIES=1", "PIP_NO_INPUT=1", "PIP_DISABLE_PIP_VERSION_CHECK=1", "PIP_ROOT_USER_ACTION=ignore", "PIP_PROGRESS_BAR=off", "UV_HTTP_RETRIES=1", "UV_NO_PROGRESS=1", "CONDA_ALWAYS_YES=true", "MAMBA_ALWAYS_YES=true"}
 
 // told are the variables of a task that decide what is installed for it.
 func told(a worker.Attempt) (list []string) {
@@ -91,7 +91,11 @@ func (e *Environments) shellOf(a worker.Attempt) *shell {
 
 // run runs a program in dir. Its error has the end of what it said.
 func (s *shell) run(ctx context.Context, dir string, more []string, args ...string) error {
-	said := &tail{}
+	return s.runInto(ctx, &tail{}, dir, more, args)
+}
+
+// runInto is run for one who reads what the program said.
+func (s *shell) runInto(ctx context.Context, said *tail, dir string, more, args []string) error {
 	out := output.New(filepath.Join(s.e.cfg.Dir, ".output")) // which nothing is written to
 	defer out.Close()
 	exit, err := s.e.cfg.Host.Run(ctx, process.Command{
@@ -218,7 +222,7 @@ func blame(w *want, err error) error {
 	}
 	message := fmt.Sprintf("%s not installed: %s", w.names(), why)
 	if f.program == setupName {
-		message = fmt.Sprintf("%.80s ended with exit code %d: %s", w.setup, f.code, strings.TrimPrefix(why, setupName+": "))
+		message = strings.TrimSuffix(fmt.Sprintf("%.80s ended with exit code %d: %s", w.setup, f.code, strings.TrimPrefix(why, setupName+": ")), ": ")
 	}
 	return &refusal{worker.InstallError{Cause: cause, Message: message}, f}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"strings"
 	"time"
@@ -168,12 +169,13 @@ func (r *record) made(from string, took time.Duration) string {
 // installed is x as an attempt uses it.
 func (x *entry) installed(release func()) *worker.Installed {
 	in := &worker.Installed{Name: filepath.Base(x.dir), Release: release}
-	if at := filepath.Join(x.dir, pythonName); isFile(filepath.Join(at, "bin", "python")) {
-		in.Bin, in.Python = filepath.Join(at, "bin"), filepath.Join(at, "bin", "python")
-		in.Env = map[string]string{"VIRTUAL_ENV": at}
-		if x.record.Conda {
-			in.Env = map[string]string{"CONDA_PREFIX": at}
-		}
+	at := filepath.Join(x.dir, pythonName)
+	if python := filepath.Join(at, "bin", "python"); isFile(python) {
+		in.Bin, in.Python, in.Env = filepath.Dir(python), python, map[string]string{"VIRTUAL_ENV": at}
+	}
+	if x.record.Conda {
+		in.Bin, in.Env = filepath.Join(at, "bin"), map[string]string{"CONDA_PREFIX": at}
+		maps.Copy(in.Env, x.record.Activation)
 	}
 	return in
 }
