@@ -68,6 +68,11 @@ type fakeMachine struct {
 	clashes   string            // the test at which a chunk gives way, if it may
 }
 
+// fails reports whether a task that comes now ends as unable says.
+func (f fakeMachine) fails(collect bool) bool {
+	return f.unable != "" && (!collect || !f.collects) && (f.mended.IsZero() || time.Now().Before(f.mended))
+}
+
 type fakeTask struct {
 	api.TaskDetail
 	worker labmesh.WorkerID // that it is for
@@ -168,7 +173,7 @@ func (m *fakeMesh) run(t *fakeTask, s labmesh.Spec) {
 	if err := json.Unmarshal(s.Config, &c); err != nil {
 		panic(err)
 	}
-	if w := cmp.Or(s.Requirements.WorkerID, m.workers[0]); m.machines[w].unable != "" && !(c.Collect && m.machines[w].collects) && (m.machines[w].mended.IsZero() || time.Now().Before(m.machines[w].mended)) {
+	if w := cmp.Or(s.Requirements.WorkerID, m.workers[0]); m.machines[w].fails(c.Collect) {
 		time.Sleep(time.Second)
 		m.mu.Lock()
 		if cause := m.machines[w].unable; cause == labmesh.CauseEnvironment || m.machines[w].unstarted { // which is installed before a task starts
