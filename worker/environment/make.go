@@ -84,6 +84,9 @@ func (m *maker) install(ctx context.Context) error {
 	if err == nil && m.setup != "" {
 		err = m.setUp(ctx)
 	}
+	if err == nil && m.copied {
+		err = m.noteLeft(ctx)
+	}
 	return err
 }
 

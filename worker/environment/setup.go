@@ -2,6 +2,7 @@ package environment
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,14 +28,18 @@ const setupName = "it"
 const (
 	copyName   = "copy" // lists, with NULs between, what is copied into work directories
 	removeName = "remove"
+	aimedName  = "aimed" // see [maker.aimPip]
 )
 
-// setUp runs the line of the task's own in the copy of the bundle, and writes down what it left.
+// setUp runs the line of the task's own in the copy of the bundle.
 func (m *maker) setUp(ctx context.Context) error {
 	env := []string{"PWD=" + m.at}
 	if m.python != nil || m.plan.conda != "" {
 		at := filepath.Join(m.dir, pythonName)
-		env = append(env, "VIRTUAL_ENV="+at, "PATH="+filepath.Join(at, "bin")+string(filepath.ListSeparator)+m.e.tools.value("PATH"))
+		if err := m.aimPip(ctx); err != nil {
+			return err
+		}
+		env = append(env, "VIRTUAL_ENV="+at, "PATH="+strings.Join([]string{filepath.Join(at, "bin"), filepath.Join(m.dir, aimedName), m.e.tools.value("PATH")}, string(filepath.ListSeparator)))
 	}
 	for name, value := range m.activation {
 		env = append(env, name+"="+value)
@@ -43,12 +48,31 @@ func (m *maker) setUp(ctx context.Context) error {
 	if f, failed := errors.AsType[*failure](err); failed {
 		f.program = setupName
 	}
-	if err != nil {
-		return err
+	return err
+}
+
+// aimPip has the machine's pip install into an environment that has none, as one of uv. Else it would change the machine's Python.
+func (m *maker) aimPip(ctx context.Context) error {
+	for _, name := range []string{"pip", "pip3"} {
+		pip := m.e.tools.find(name)
+		if pip == "" {
+			continue
+		}
+		const write = `mkdir -p "${0%/*}" && printf '#!/bin/sh\n%s\n' "$1" >"$0" && chmod +x "$0"`
+		line := fmt.Sprintf(`exec %s --python %s "$@"`, quote(pip), quote(m.python3()))
+		if err := m.run(ctx, m.dir, nil, "/bin/sh", "-c", write, filepath.Join(aimedName, name), line); err != nil {
+			return err
+		}
 	}
-	l := left{before: m.a.Work(), after: m.at}
+	return nil
+}
+
+// noteLeft writes down what was left in the copy of the bundle. Where pip alone has been at it, that is the modules
+// that it has compiled in place: tasks import the project from their work directories.
+func (m *maker) noteLeft(ctx context.Context) error {
+	l := left{before: m.a.Work(), after: m.at, modules: m.setup == ""}
 	if err := l.compare("."); err != nil {
-		return fmt.Errorf("look at what %s left: %w", m.setup, err)
+		return fmt.Errorf("look at what %s left: %w", cmp.Or(m.setup, "pip"), err)
 	}
 	for name, text := range map[string][]byte{copyName: l.copied.Bytes(), removeName: l.removed.Bytes(), layName: l.script()} {
 		if err := os.WriteFile(filepath.Join(m.a.Dir, name), text, 0o600); err != nil {
@@ -77,6 +101,7 @@ func (m *maker) give(ctx context.Context, name string) error {
 // left is how a directory differs from a copy of it in which something ran.
 type left struct {
 	before, after   string
+	modules         bool // nothing counts but compiled modules in directories that were there
 	copied, removed bytes.Buffer
 	linked          []string
 	split           []string // large directories that are made, and whose entries are linked
@@ -106,7 +131,7 @@ func (l *left) compare(dir string) error {
 				return err
 			}
 			continue
-		case before != nil && same(before, d):
+		case before != nil && same(before, d), l.modules && filepath.Ext(name) != ".so":
 			continue
 		case before != nil:
 			l.removed.WriteString(name + "\x00")
@@ -118,7 +143,9 @@ func (l *left) compare(dir string) error {
 		}
 	}
 	for name := range was {
-		l.removed.WriteString("./" + filepath.Join(dir, name) + "\x00")
+		if !l.modules {
+			l.removed.WriteString("./" + filepath.Join(dir, name) + "\x00")
+		}
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package environment_test
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -170,5 +171,25 @@ func TestALinkToTheProjectLeadsToTheWorkDirectory(t *testing.T) {
 		if to, err := filepath.EvalSymlinks(filepath.Join(a.Work(), "node_modules", name)); err != nil || strings.HasPrefix(to, a.Work()) != own {
 			t.Errorf("%s leads to %s, %v", name, to, err)
 		}
+	}
+}
+
+func TestModulesThatPipCompilesInPlaceAreInTheWorkDirectory(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, `mkdir -p build/lib; touch build/lib/test_a.py app/c.so app/c.c`, "uv", uv)
+	a := m.attempt(runs("x", asks("requirements.txt")), "requirements.txt", "-e .\n", "app/a.py", "")
+	must.Get(m.all.Install(t.Context(), a, func() {}))(t).Release()
+	if got, _ := fs.Glob(os.DirFS(a.Work()), "*/*"); strings.Join(got, " ") != "app/a.py app/c.so" {
+		t.Errorf("%q", got)
+	}
+}
+
+func TestALineOfTheTasksOwnInstallsNothingIntoTheMachinesPython(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, "", "uv", uv, "pip", "#!/bin/sh\necho \"real pip $*\" >>\"$UV_TEST_LOG\"\n")
+	a := m.attempt(runs("x", &labmesh.Environment{Files: []string{"requirements.txt"}, Setup: "pip install ."}), "requirements.txt", "")
+	in := must.Get(m.all.Install(t.Context(), a, func() {}))(t)
+	if in.Release(); m.asked("real pip --python "+in.Python+" install .") != 1 {
+		t.Error("pip was not told of the environment")
 	}
 }
