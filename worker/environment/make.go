@@ -174,7 +174,7 @@ func (m *maker) bare(ctx context.Context) error {
 // beside are the arguments by which an environment that nobody asked for also has what the machine's interpreter finds:
 // the task may rely on packages that no file names.
 func (m *maker) beside() []string {
-	if m.found && !m.python.Virtual {
+	if (m.found || m.adds) && !m.python.Virtual {
 		return []string{"--system-site-packages"}
 	}
 	return nil
@@ -182,7 +182,7 @@ func (m *maker) beside() []string {
 
 // besideVirtual does the same where the machine's interpreter is that of a virtual environment, which venv passes over.
 func (m *maker) besideVirtual(ctx context.Context) error {
-	if !m.found || !m.python.Virtual {
+	if !m.found && !m.adds || !m.python.Virtual {
 		return nil
 	}
 	const script = `for site in "$1"/lib/python*/site-packages; do shift; printf '%s\n' "$@" >"$site/machine.pth"; break; done`

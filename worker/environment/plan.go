@@ -82,7 +82,7 @@ func (e *Environments) plan(ctx context.Context, a worker.Attempt, w *want) (*pl
 	if p.conda != "" && w.found && e.hasConda(ctx, p, r) {
 		return nil, nil
 	}
-	if p.conda == "" && (len(w.files) > 0 || w.python != "") {
+	if p.conda == "" && (len(w.files) > 0 || w.python != "" || w.adds) {
 		var usable bool
 		if p.python, usable, err = e.interpreter(ctx, w); err != nil {
 			return nil, unusable(err)
@@ -172,7 +172,7 @@ func (p *plan) identify(a worker.Attempt, r *reader, conda, dir string) {
 		r.note("platform", []byte(platform()))
 	}
 	sum := r.sum.Sum(nil)
-	if p.conda == "" { // whose programs know where they are
+	if p.conda == "" && !p.adds { // whose programs know where they are, or rely on what this machine has
 		p.key = hex.EncodeToString(sum)
 	} else {
 		here += conda

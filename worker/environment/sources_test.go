@@ -3,6 +3,7 @@ package environment_test
 import (
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -187,9 +188,15 @@ func TestModulesThatPipCompilesInPlaceAreInTheWorkDirectory(t *testing.T) {
 func TestALineOfTheTasksOwnInstallsNothingIntoTheMachinesPython(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, "", "uv", uv, "pip", "#!/bin/sh\necho \"real pip $*\" >>\"$UV_TEST_LOG\"\n")
-	a := m.attempt(runs("x", &labmesh.Environment{Files: []string{"requirements.txt"}, Setup: "pip install ."}), "requirements.txt", "")
-	in := must.Get(m.all.Install(t.Context(), a, func() {}))(t)
-	if in.Release(); m.asked("real pip --python "+in.Python+" install .") != 1 {
-		t.Error("pip was not told of the environment")
+	for _, file := range []string{"requirements.txt", "setup.py"} {
+		a := m.attempt(runs("python3", &labmesh.Environment{Setup: "pip install ."}), file, "")
+		in := must.Get(m.all.Install(t.Context(), a, func() {}))(t)
+		if m.asked("real pip --python "+in.Python+" install .") != 1 {
+			t.Errorf("beside %s pip was not told of an environment", file)
+		}
+		if err := exec.CommandContext(t.Context(), in.Python, "-c", "import pip").Run(); (err == nil) != (file == "setup.py") {
+			t.Errorf("beside %s a package of the machine: %v", file, err)
+		}
+		in.Release()
 	}
 }

@@ -28,6 +28,7 @@ var (
 	ofTests = []string{"test", "tests", "testing"}
 	// runsPython matches programs that run Python and find packages where the first python3 on PATH does.
 	runsPython = regexp.MustCompile(`^(python[0-9.]*|ipython3?|pytest|py\.test|coverage|torchrun|accelerate)$|\.py$`)
+	runsPip    = regexp.MustCompile(`\bpip3? install\b`)
 	// listsPackages matches a pyproject.toml that may ask for some.
 	listsPackages = regexp.MustCompile(`dependencies|dependency-groups|uv\.workspace`)
 	versioned     = regexp.MustCompile(`^[0-9]+(\.[0-9]+)*$`)
@@ -39,6 +40,7 @@ type want struct {
 	python  string   // a version or a path; "" for the usual interpreter
 	setup   string   // a line for the shell
 	found   bool     // nobody asked: the files are there
+	adds    bool     // no file says what is needed, and the line adds packages to those of the machine
 	tests   bool     // they run by pytest
 	runs    string   // the program that is run; "" for tests
 	command bool     // the tests run by a program of the user's choice
@@ -80,6 +82,7 @@ func (e *Environments) wantOf(a worker.Attempt) *want {
 		w.files, w.python, w.setup = asked.Files, asked.Python, asked.Setup
 		if len(w.files) == 0 && python {
 			w.files = e.look(a, w.tests)
+			w.adds = len(w.files) == 0 && w.python == "" && runsPip.MatchString(w.setup)
 		}
 		return w
 	}
