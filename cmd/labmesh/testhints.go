@@ -65,7 +65,7 @@ func (h *hinter) of(message string) []string {
 		return nil
 	}
 	var all []string
-	for _, find := range []func(string) []string{h.installed, h.library, h.unsent, h.module, h.ofMachine, h.ofPackage, h.database, h.django, portOfNode} {
+	for _, find := range []func(string) []string{h.installed, h.library, h.unsent, h.unbuilt, h.module, h.ofMachine, h.ofPackage, h.database, h.django, portOfNode} {
 		if all = find(message); len(all) > 0 {
 			break
 		}
@@ -169,6 +169,21 @@ func (h *hinter) module(message string) []string {
 			return []string{m[1] + " is in " + printable(dir) + ", which was not sent: --bundle ."}
 		case present(filepath.Join(h.ship.root, dir), "__init__") == "": // else it is a namesake, as app/celery.py
 			return []string{m[1] + " is in " + printable(dir) + ", where Python did not look there: --env PYTHONPATH=" + printable(shellWord(dir))}
+		}
+	}
+	return nil
+}
+
+// unbuilt is a module of the project that is to be compiled from a file of its name.
+func (h *hinter) unbuilt(message string) []string {
+	m := noModule.FindStringSubmatch(junit.Reason(message))
+	if m == nil || m[2] == "" {
+		return nil
+	}
+	at := path.Join(holds(h.ship.root, m[1]), m[1], strings.ReplaceAll(m[2], ".", "/"))
+	for _, end := range []string{".pyx", ".c", ".cpp", ".cc", ".f90"} {
+		if present(h.ship.root, at+end) != "" {
+			return []string{m[1] + m[2] + " is compiled from " + printable(at+end) + ": --setup 'pip install -e .' builds it on each worker"}
 		}
 	}
 	return nil

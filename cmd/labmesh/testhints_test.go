@@ -44,9 +44,11 @@ func TestANamesakeOfAModuleIsNoHint(t *testing.T) {
 	t.Parallel()
 	root := tree(t, map[string]string{
 		"app/__init__.py": "", "app/celery.py": "", "deploy/redis/redis.conf": "", "examples/flask/app.py": "", "torch/weights.pt": "", "lib/space/inner/a.py": "",
+		"app/fast.pyx": "",
 	})
 	for module, want := range map[string]string{
 		"celery": "", "redis": "", "flask": "--requirements installs it on the workers", "torch": "--requirements installs it on the workers", "space": "--env PYTHONPATH=lib",
+		"app.fast": "builds it on each worker", "app.slow": "",
 	} {
 		h := hinter{ship: &shipping{root: root, leftOut: []string{"torch/"}}, here: root, has: equipment{modules: []string{tree(t, map[string]string{"torch.py": "", "flask/__init__.py": ""})}}}
 		got := strings.Join(h.of("ModuleNotFoundError: No module named '"+module+"'"), "|")
