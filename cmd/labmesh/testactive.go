@@ -25,7 +25,7 @@ func (r *testRun) activateThere(ctx context.Context, task *labmesh.Spec) {
 		r.a.note("labmesh: tests run in %s on workers that can read it; with --requirements none they do not", printable(at))
 	}
 	if idle := idleEnvironment(r.p.Root); !told && at == "" && idle != "" && r.p.Framework == suiterun.Pytest {
-		r.a.note("labmesh: tests do not run in %s: activate it, or begin with `uv run`, `poetry run` or the like", printable(idle))
+		r.a.note("labmesh: tests do not run in %s: activate it, or begin with `uv run`, `poetry run`, `pixi run` or the like", printable(idle))
 	}
 	if r.p.Framework == suiterun.Pytest && environment.HasPytest(at) && (isLoopback(r.c.URL()) || nodeHere(r.a.lookup)) {
 		if status, err := r.c.Glance(ctx); err == nil { // else the submit says what is wrong
@@ -49,11 +49,13 @@ func activate(task *labmesh.Spec, framework suiterun.Framework, getenv func(stri
 	return vars["CONDA_PREFIX"]
 }
 
-// idleEnvironment is a virtual environment with pytest in this directory or in root; "" where there is none.
+// idleEnvironment is one with pytest in this directory or in root; "" where there is none.
 func idleEnvironment(root string) string {
-	for _, at := range []string{".venv", "venv", filepath.Join(root, ".venv"), filepath.Join(root, "venv")} {
-		if environment.HasPytest(at) {
-			return at
+	for _, dir := range []string{".", root} {
+		for _, name := range []string{".venv", "venv", ".pixi/envs/default"} {
+			if at := filepath.Join(dir, name); environment.HasPytest(at) {
+				return at
+			}
 		}
 	}
 	return ""
