@@ -152,11 +152,17 @@ func stackThere(task *labmesh.Spec) {
 	}
 }
 
+// sourcesShown bounds the directories that the first line names.
+const sourcesShown = 6
+
 // findThere has the tasks of a suite find the packages of its project. It says so.
 func findThere(task *labmesh.Spec, project *detect.Project) (said string) {
 	dirs, joint := slices.Clone(project.Sources), string(filepath.ListSeparator)
 	if len(dirs) > 0 {
-		said = ", with PYTHONPATH=" + printable(strings.Join(dirs, joint))
+		said = ", with PYTHONPATH=" + printable(strings.Join(dirs[:min(len(dirs), sourcesShown)], joint))
+	}
+	if n := len(dirs) - sourcesShown; n > 0 {
+		said += " and " + strconv.Itoa(n) + " more"
 	}
 	for _, late := range project.Late {
 		if dirs = append(dirs, late.Dir); late.Dir != "." { // where tests begin is first all the same

@@ -45,12 +45,27 @@ func (g *guesser) members(of []string) {
 	for _, dir := range slices.Compact(of) {
 		dir, _ = filepath.Rel(root, dir) // it is there
 		for _, member := range membersOf(root, filepath.ToSlash(dir)) {
-			g.around(member)
-			sources, _ := sourcesOf(root, member)
-			if at := filepath.Join(root, member); !slices.ContainsFunc(sources, isDir) && !slices.Contains(g.seen, at) && g.suite.sourceDir(at) != "" {
-				g.seen = append(g.seen, at)
-				g.add(member)
-			}
+			g.member(member)
 		}
 	}
+}
+
+// member adds the directories that hold the packages of a project, or else its own.
+func (g *guesser) member(project string) {
+	root, at := g.suite.Root, filepath.Join(g.suite.Root, project)
+	sources, _ := sourcesOf(root, project)
+	if sources = slices.DeleteFunc(sources, func(dir string) bool { return !isDir(dir) || ofOtherLanguage(dir) }); len(sources) == 0 && isBuilt(at) {
+		sources = []string{at}
+	}
+	for _, dir := range sources {
+		if rel := g.suite.sourceDir(dir); rel != "" && !slices.Contains(g.seen, dir) && builtElsewhere(dir, g.installed) == "" {
+			g.found.add(root, Late{Dir: rel, Guessed: true}, g.standard)
+		}
+		g.seen = append(g.seen, dir)
+	}
+}
+
+// isBuilt reports whether a project is a package. Others, such as examples, are not installed, and their modules may have any name.
+func isBuilt(dir string) bool {
+	return isFile(filepath.Join(dir, "setup.py")) || strings.Contains(headOf(dir, "pyproject.toml"), "[build-system]")
 }

@@ -19,7 +19,8 @@ func TestProjectsThatOneTakesPackagesFromAreSources(t *testing.T) {
 		p := Suite{Framework: "pytest", Paths: []string{"test_a.py"}, Root: tree(t, map[string]string{
 			"pyproject.toml": "[project]\n" + config, "test_a.py": "", "libs/notes/a.py": "",
 			"libs/core/pyproject.toml": "[project]\n", "libs/core/src/core/__init__.py": "",
-			"libs/flat/pyproject.toml": "[project]\n[tool.uv.sources]\ncore = { path = '../core' }\n", "libs/flat/flat.py": "",
+			"libs/demo/pyproject.toml": "[project]\n", "libs/demo/redis.py": "",
+			"libs/flat/pyproject.toml": "[build-system]\n[tool.uv.sources]\ncore = { path = '../core' }\n", "libs/flat/flat.py": "",
 		})}
 		if got := strings.Join(p.Project(t.Context()).Sources, " "); got != want {
 			t.Errorf("%s: %q, want %q", config, got, want)
