@@ -54,14 +54,15 @@ func (e *Environments) make(ctx context.Context, a worker.Attempt, p *plan, dir 
 }
 
 // packagesIn counts the packages in an environment, without those by which others are installed.
-func packagesIn(dir string) (n int) {
+func packagesIn(dir string) int {
 	infos, _ := filepath.Glob(filepath.Join(dir, pythonName, "lib", "python*", "site-packages", "*.dist-info"))
+	names := map[string]bool{} // conda has that directory under two names
 	for _, info := range infos {
 		if name, _, _ := strings.Cut(filepath.Base(info), "-"); name != "pip" && name != "setuptools" {
-			n++
+			names[name] = true
 		}
 	}
-	return n
+	return len(names)
 }
 
 func (m *maker) python3() string { return filepath.Join(m.dir, pythonName, "bin", "python") }

@@ -68,7 +68,7 @@ func (m *maker) aimPip(ctx context.Context) error {
 }
 
 // noteLeft writes down what was left in the copy of the bundle. Where pip alone has been at it, that is the modules
-// that it has compiled in place: tasks import the project from their work directories.
+// that it has compiled or written in place: tasks import the project from their work directories.
 func (m *maker) noteLeft(ctx context.Context) error {
 	l := left{before: m.a.Work(), after: m.at, modules: m.setup == ""}
 	if err := l.compare("."); err != nil {
@@ -101,7 +101,7 @@ func (m *maker) give(ctx context.Context, name string) error {
 // left is how a directory differs from a copy of it in which something ran.
 type left struct {
 	before, after   string
-	modules         bool // nothing counts but compiled modules in directories that were there
+	modules         bool // nothing counts but modules in directories that were there
 	copied, removed bytes.Buffer
 	linked          []string
 	split           []string // large directories that are made, and whose entries are linked
@@ -131,7 +131,7 @@ func (l *left) compare(dir string) error {
 				return err
 			}
 			continue
-		case before != nil && same(before, d), l.modules && filepath.Ext(name) != ".so":
+		case before != nil && same(before, d), l.modules && filepath.Ext(name) != ".so" && filepath.Ext(name) != ".py":
 			continue
 		case before != nil:
 			l.removed.WriteString(name + "\x00")

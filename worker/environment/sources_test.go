@@ -177,10 +177,10 @@ func TestALinkToTheProjectLeadsToTheWorkDirectory(t *testing.T) {
 
 func TestModulesThatPipCompilesInPlaceAreInTheWorkDirectory(t *testing.T) {
 	t.Parallel()
-	m := newMachine(t, `mkdir -p build/lib; touch build/lib/test_a.py app/c.so app/c.c`, "uv", uv)
+	m := newMachine(t, `mkdir -p build/lib; touch build/lib/test_a.py app/c.so app/c.c app/_version.py`, "uv", uv)
 	a := m.attempt(runs("x", asks("requirements.txt")), "requirements.txt", "-e .\n", "app/a.py", "")
 	must.Get(m.all.Install(t.Context(), a, func() {}))(t).Release()
-	if got, _ := fs.Glob(os.DirFS(a.Work()), "*/*"); strings.Join(got, " ") != "app/a.py app/c.so" {
+	if got, _ := fs.Glob(os.DirFS(a.Work()), "*/*"); strings.Join(got, " ") != "app/_version.py app/a.py app/c.so" {
 		t.Errorf("%q", got)
 	}
 }
@@ -198,5 +198,14 @@ func TestALineOfTheTasksOwnInstallsNothingIntoTheMachinesPython(t *testing.T) {
 			t.Errorf("beside %s a package of the machine: %v", file, err)
 		}
 		in.Release()
+	}
+}
+
+func TestABuildThatFailsSaysItsReason(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, `printf '%s\n' '  error: subprocess-exited-with-error' '      LookupError: no version' 'error: subprocess-exited-with-error' '× It did not run successfully.' '╰─> See above for output.'; exit 1`, "uv", uv)
+	_, err := m.all.Install(t.Context(), m.attempt(runs("x", asks("requirements.txt")), "requirements.txt", "-e .\n"), func() {})
+	if err == nil || !strings.HasSuffix(err.Error(), "uv: LookupError: no version") {
+		t.Error(err)
 	}
 }

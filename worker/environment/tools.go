@@ -174,7 +174,7 @@ type failure struct {
 }
 
 var (
-	obvious  = regexp.MustCompile(`Could not find a version that satisfies`) // which pip says again, shorter
+	obvious  = regexp.MustCompile(`Could not find a version that satisfies|subprocess-exited-with-error|did not run successfully|See above for output|lines of output\]`) // which pip says again, or tell nothing
 	telling  = regexp.MustCompile(`(?i)^\s*(error|fatal|npm err|\S*Error:|×|╰|❌|critical)`)
 	noNet    = regexp.MustCompile(`(?i)name resolution|name or service not known|network is unreachable|no route to host|connection (refused|reset|timed out|aborted)|connect(ion)? ?(timeout|error)|NewConnectionError|read timed out|ProxyError|dns error|CondaHTTPError|ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ETIMEDOUT|getaddrinfo|could not resolve host`)
 	noSpace  = regexp.MustCompile(`(?i)no space left on device|disk quota exceeded|ENOSPC`)
