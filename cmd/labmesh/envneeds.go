@@ -12,6 +12,7 @@ import (
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/api"
 	"github.com/labmesh/labmesh/client"
+	"github.com/labmesh/labmesh/cmd/labmesh/detect"
 	"github.com/labmesh/labmesh/worker/environment"
 )
 
@@ -112,6 +113,17 @@ func (f *needFlags) along(root string) (paths []string, all bool) {
 	}
 	paths, own, err := environment.Named(root, files)
 	return paths, f.setup != "" || own && err == nil && len(f.requirements) > 0
+}
+
+// asksGit is a file of the project in root that asks git for its version, if workers may build that project; else "".
+func (f *needFlags) asksGit(root string) string {
+	if f.setup == "" && len(f.requirements) == 0 {
+		return ""
+	}
+	if _, builds := f.along(root); !builds {
+		return ""
+	}
+	return detect.BuildAsksGit(root)
 }
 
 // activeEnvironment is the virtual environment that is active here: where there is a node on this machine its tasks

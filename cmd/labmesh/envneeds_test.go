@@ -66,3 +66,22 @@ func TestTheActiveVirtualEnvironmentGoesToTheNodeHere(t *testing.T) {
 		t.Errorf("with an environment of its own: %q", got)
 	}
 }
+
+func TestTheRepositoryGoesAlongForABuildThatAsksIt(t *testing.T) {
+	t.Parallel()
+	scm := tree(t, map[string]string{"pyproject.toml": "[tool.setuptools_scm]\n", "own.txt": "-e .\n", "others.txt": "numpy\n"})
+	for _, c := range []struct {
+		root, want string
+		flags      needFlags
+	}{
+		{scm, "", needFlags{}},
+		{scm, "", needFlags{requirements: []string{"others.txt"}}},
+		{scm, "pyproject.toml", needFlags{requirements: []string{"own.txt"}}},
+		{scm, "pyproject.toml", needFlags{setup: "pip install -e ."}},
+		{tree(t, map[string]string{"pyproject.toml": "[project]\n"}), "", needFlags{setup: "pip install -e ."}},
+	} {
+		if got := c.flags.asksGit(c.root); got != c.want {
+			t.Errorf("%+v: %q, want %q", c.flags, got, c.want)
+		}
+	}
+}

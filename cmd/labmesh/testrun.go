@@ -48,7 +48,7 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	var built []string
 	opts := client.BundleOptions{Paths: p.Ship, Beside: p.Beside, Rules: p.Asked, Built: p.Built}
 	plain := opts
-	opts.Outline, opts.TookBuilt = r.outline(uses.Git), func(name string) { built = append(built, name) }
+	opts.Outline, opts.TookBuilt = r.outline(cmp.Or(uses.Git, f.ship.needs.asksGit(p.Root))), func(name string) { built = append(built, name) }
 	id, stats, err := f.ship.send(ctx, a, c, p.Root, opts)
 	if r.files = id; err == nil && f.resume != "" && opts.Outline != nil {
 		r.files, _, err = f.ship.send(ctx, newApp(nil, io.Discard, io.Discard, a.lookup), c, p.Root, plain)

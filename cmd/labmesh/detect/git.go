@@ -45,3 +45,16 @@ func asksGit(text []byte, underTest bool) (asks bool) {
 	}
 	return asks
 }
+
+// versionByGit is in the files of a project whose build asks git which version it is.
+var versionByGit = regexp.MustCompile(`setuptools[-_](scm|git[-_]versioning)|use_scm_version|hatch-vcs|versioneer|versioningit|dynamic-versioning|source\s*=\s*["']scm["']|\bpbr\b`)
+
+// BuildAsksGit is the file by which the project in root does so; "" where there is none.
+func BuildAsksGit(root string) string {
+	for _, name := range projectFiles {
+		if versionByGit.MatchString(headOf(root, name)) {
+			return name
+		}
+	}
+	return ""
+}
