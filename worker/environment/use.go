@@ -161,7 +161,7 @@ func (r *record) made(from string, took time.Duration) string {
 		what = english.Plural(r.Packages, "package", "packages")
 	}
 	if from != "" {
-		what += " had from " + from
+		what = strings.TrimPrefix(what+" had from "+from, "done ")
 	}
 	return fmt.Sprintf("%s in %.1f s; tasks that need the same have it at once", what, took.Seconds())
 }
