@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/api"
 	"github.com/labmesh/labmesh/cmd/labmesh/detect"
 	"github.com/labmesh/labmesh/internal/must"
 	suiterun "github.com/labmesh/labmesh/suite/run"
@@ -209,6 +210,16 @@ func TestAnEnvironmentOfTheProjectThatIsNotActiveIsNamed(t *testing.T) {
 		r := &testRun{a: a, p: testPlan{Suite: detect.Suite{Framework: suiterun.Pytest, Root: root}}}
 		if r.activateThere(t.Context(), &task); strings.Contains(notes.String(), "do not run in "+root+"/.venv") != (name == "nothing is said") {
 			t.Errorf("%s: %q", name, notes.String())
+		}
+	}
+}
+
+func TestASuiteHasNoMorePiecesAtOnceThanItsResourcesAllow(t *testing.T) {
+	t.Parallel()
+	shared := []api.Resource{{Name: "licence", Count: 7}, {Name: "database", Count: 2}}
+	for want, wanted := range []map[string]int{{"board": 1, "licence": 8}, {"database": 2}, {"licence": 1, "database": 1}, {"licence": 2}} {
+		if got := atOnce(wanted, shared); got != want {
+			t.Errorf("%v: %d, want %d", wanted, got, want)
 		}
 	}
 }

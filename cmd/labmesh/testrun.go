@@ -13,6 +13,7 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/api"
 	"github.com/labmesh/labmesh/client"
 	"github.com/labmesh/labmesh/cmd/labmesh/detect"
 	"github.com/labmesh/labmesh/suite"
@@ -37,6 +38,10 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	a, c, f, p := r.a, r.c, r.f, &r.p
 	if cfg.Shards == (suite.Shards{}) && len(cfg.Task.Secrets) == 0 {
 		r.listed = cfg.Quarantine
+	}
+	if wanted := cfg.Task.Requirements.Resources; len(wanted) > 0 && cfg.Shards == (suite.Shards{}) {
+		shared, _ := c.Resources(ctx) // else more pieces wait for them
+		cfg.Shards.Parallel = atOnce(wanted, shared)
 	}
 	var project detect.Project
 	var commit map[string]string
@@ -114,6 +119,16 @@ func (r *testRun) settle(ctx context.Context, cfg *suiterun.Config, project *det
 	r.here = equipment{programs: filepath.SplitList(a.getenv("PATH")), modules: project.Packages}
 	r.stays = func(name string) bool { return staysHere(a, &cfg.Task, name) }
 	r.noteTools(&cfg.Task)
+}
+
+// atOnce is for how many tasks the resources of the whole mesh are enough; 0 where none of them bounds that.
+func atOnce(wanted map[string]int, shared []api.Resource) (most int) {
+	for _, r := range shared {
+		if each := wanted[r.Name]; each > 0 && r.Count >= each && (most == 0 || r.Count/each < most) {
+			most = r.Count / each
+		}
+	}
+	return most
 }
 
 // conclude brings what a suite has left, reports it, and says how `labmesh test` ends. err is why there is no more to tell, if anything.
