@@ -251,6 +251,7 @@ func TestWhyNothingWasInstalled(t *testing.T) {
 		{[]string{"requirements.txt", "-r more/base.txt\n"}, *asks("requirements.txt"), "there is no more/base.txt in the bundle"},
 		{[]string{"pyproject.toml", "[project\n"}, *asks("pyproject.toml"), "Expected"},
 		{[]string{"pyproject.toml", "[tool.poetry.dependencies]\nx = '^1'\n"}, *asks("pyproject.toml"), "poetry export"},
+		{[]string{"pyproject.toml", "[project]\ndependencies = ['x']\n[tool.uv.sources]\nx = {path = '../x'}\n"}, *asks("pyproject.toml"), "../x, which is not in the bundle"},
 		{[]string{"environment.yml", "dependencies: [numpy]\n"}, *asks("environment.yml"), "neither conda, mamba nor micromamba"},
 		{nil, labmesh.Environment{Setup: "echo so; echo fatal: no way; exit 3"}, "exit 3 ended with exit code 3: fatal: no way"},
 		{nil, labmesh.Environment{Python: "3.2"}, "there is no Python 3.2 on this machine, which has 3."},

@@ -139,11 +139,15 @@ func (e *Environments) examine(ctx context.Context, p *plan, r *reader, project 
 func (p *plan) take(r *reader, said answer) error {
 	p.lines = append(p.lines, said.Lines...)
 	for _, at := range said.Own {
-		if archive.MatchString(at) {
+		switch {
+		case archive.MatchString(at):
 			if err := r.all(at); err != nil {
 				return err
 			}
-		} else if !p.found {
+		case p.found:
+		case !path.IsAbs(at) && !r.there(at):
+			return fmt.Errorf("a package is to come from %s, which is not in the bundle: name a directory that holds both with --bundle", at)
+		default:
 			p.own, r.own = append(p.own, at), append(r.own, at)
 		}
 	}
