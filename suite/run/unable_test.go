@@ -208,7 +208,7 @@ func TestASuiteEndsWhateverItsChunksFailFor(t *testing.T) {
 		for _, framework := range run.Frameworks() {
 			for i := range 8 {
 				synctest.Test(t, func(t *testing.T) {
-					m := newFake([]labmesh.WorkerID{"w1", "w2"}[:1+i&1]...)
+					m := newFake([]labmesh.WorkerID{"w1", "w2"}[:1+i%2]...)
 					defer m.wg.Wait()
 					broken := fakeMachine{unable: cause, unstarted: i&2 > 0, collects: i&4 > 0}
 					m.machines = map[labmesh.WorkerID]fakeMachine{"w1": broken, "w2": broken}

@@ -13,9 +13,6 @@ import (
 	"github.com/labmesh/labmesh/output"
 )
 
-// asksPytest is what an interpreter is asked that is to run tests, as runner/python.go asks it.
-const asksPytest = "import pytest; assert int(pytest.__version__.split('.')[0]) >= 6"
-
 var (
 	condaPip     = regexp.MustCompile(`(?m)^\s*-\s+["']?-r\s*([^\s"']+)`)
 	condaPackage = regexp.MustCompile(`^(?:\S+::)?([\w.-]+)\s*(?:=?\s*(\d+(?:\.\d+)*)(?:\.?\*)?(?:=\S+)?$|(.*))`) // its name, and a series or another condition

@@ -14,6 +14,9 @@ import (
 	"github.com/labmesh/labmesh/worker"
 )
 
+// asksPytest is what an interpreter is asked that is to run tests, as runner/python.go asks it.
+const asksPytest = "import pytest; assert int(pytest.__version__.split('.')[0]) >= 6"
+
 // maker makes one environment.
 type maker struct {
 	*shell

@@ -81,7 +81,7 @@ func TestAPackageWithASourceIsNotTakenFromTheIndex(t *testing.T) {
 	}
 }
 
-// lock is cut from one that uv 0.12 wrote.
+// lock has the form that uv 0.12 writes, without the files of packages.
 const lock = `version = 1
 
 [manifest]

@@ -20,13 +20,13 @@ var (
 // membersOf are the projects that the one in a directory takes packages from, by their paths or as members of a workspace of uv.
 // All are seen from root.
 func membersOf(root, dir string) (all []string) {
-	for todo := []string{dir}; len(todo) > 0; todo = todo[1:] {
-		text := headOf(filepath.Join(root, todo[0]), "pyproject.toml")
+	for queue := []string{dir}; len(queue) > 0; queue = queue[1:] {
+		text := headOf(filepath.Join(root, queue[0]), "pyproject.toml")
 		for _, m := range slices.Concat(memberWord.FindAllStringSubmatch(group(memberList, text), -1), memberPath.FindAllStringSubmatch(text, -1)) {
-			found, _ := fs.Glob(os.DirFS(root), path.Join(todo[0], strings.Join(m[1:], ""))) // a bad pattern names nothing
+			found, _ := fs.Glob(os.DirFS(root), path.Join(queue[0], strings.Join(m[1:], ""))) // a bad pattern names nothing
 			for _, at := range found {
 				if project, _ := projectOf(root, at); project == filepath.Join(root, at) && at != "." && !slices.Contains(all, at) {
-					all, todo = append(all, at), append(todo, at)
+					all, queue = append(all, at), append(queue, at)
 				}
 			}
 		}
