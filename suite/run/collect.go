@@ -26,11 +26,15 @@ const (
 	casesMax          = 1_000_000
 	collectTries      = 3 // whatever held the list may be gone before it is read
 	whyEvery          = 1500 * time.Millisecond
-	openPatience      = 3 * time.Second // for an opening to begin, until a task of its own collects the cases
-	collectPart       = 0.8             // of the time that a collection took, to start an interpreter for a chunk
-	overheadLeast     = 0.1             // seconds
-	overheadMost      = 30.0            // seconds
+	openPatience      = 3 * time.Second        // for an opening to begin, until a task of its own collects the cases
+	justBegun         = 300 * time.Millisecond // until then a collection has imported nothing of the suite, and makes way for openings
+	collectPart       = 0.8                    // of the time that a collection took, to start an interpreter for a chunk
+	overheadLeast     = 0.1                    // seconds
+	overheadMost      = 30.0                   // seconds
 )
+
+// errOpened says that a collection which waited for a worker has made way for openings.
+var errOpened = errors.New("a worker has come, and runs the tests as it finds them")
 
 // collected is a line of what a worker collected.
 type collected struct {
@@ -75,7 +79,9 @@ type collector struct {
 	builders []labmesh.WorkerID // that were asked to build these after the first could not
 	overhead float64            // seconds that a chunk is thought to take besides its cases
 	took     time.Duration      // for an opening to collect them
-	more     []labmesh.WorkerID // the slots that are to have openings if that takes long
+	more     []labmesh.WorkerID // further slots that are to have openings if that takes long
+	room     int                // for how many openings in all there seems to be work
+	met      []labmesh.WorkerID // that could take tests when openings were made
 	waiting  string             // why nothing is collected yet
 }
 
@@ -93,7 +99,7 @@ func (c *collector) collect(ctx context.Context) (list suite.List, err error) {
 	for try := 1; ; try++ {
 		id := c.link.cfg.taskID(fmt.Sprintf("collect-%d", try))
 		switch told, err := c.collectBy(ctx, id); {
-		case ctx.Err() == nil && (c.fleet.failed(err) || brokeOff(err, try)):
+		case ctx.Err() == nil && (errors.Is(err, errOpened) || c.fleet.failed(err) || brokeOff(err, try)):
 			continue
 		case err != nil || ctx.Err() != nil:
 			return list, err
@@ -112,7 +118,8 @@ func (c *collector) collect(ctx context.Context) (list suite.List, err error) {
 // can soon. While that waits it says why. It returns nil when the task has ended.
 func (c *collector) collectBy(ctx context.Context, id labmesh.TaskID) (*told, error) {
 	var alone <-chan time.Time // when the task is to be submitted
-	submitted := false
+	var begun time.Time        // when it began
+	submitted, slowed := false, false
 	if !c.silent() {
 		alone = time.After(openPatience)
 	}
@@ -138,9 +145,19 @@ func (c *collector) collectBy(ctx context.Context, id labmesh.TaskID) (*told, er
 		if c.ask(); slow == nil && c.collecting() {
 			slow = time.After(slowCollection)
 		}
+		if slowed {
+			c.widen()
+		}
 		select {
 		case <-slow:
-			c.widen()
+			slowed = true
+		case ws := <-c.fleet.news:
+			if c.fleet.take(ws); len(c.met) > 0 || !begun.IsZero() && time.Since(begun) > justBegun {
+				c.welcome()
+			} else if c.open(); len(c.opened) > 0 {
+				c.link.cancel(id, errOpened.Error())
+				return nil, errOpened
+			}
 		case <-alone:
 			alone = nil
 		case t := <-c.tells:
@@ -163,6 +180,8 @@ func (c *collector) collectBy(ctx context.Context, id labmesh.TaskID) (*told, er
 			return t, nil
 		case ev := <-c.link.events:
 			if ev.Task != nil && ev.Task.ID == id && ev.Type == labmesh.TaskStarted {
+				begun = time.Now()
+				c.fleet.refresh()
 				c.askEarly(ev.Task.Task)
 				c.others.ask(labmesh.WorkerID(ev.Task.Worker), c.openings())
 				continue
@@ -180,6 +199,7 @@ func (c *collector) collectBy(ctx context.Context, id labmesh.TaskID) (*told, er
 		case err := <-c.link.failed:
 			return nil, err
 		case <-tick.C:
+			c.fleet.refresh()
 			c.link.cfg.Show(Progress{Collecting: true, Waiting: c.waiting})
 			if !submitted || time.Since(asked) < whyEvery {
 				continue

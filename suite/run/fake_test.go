@@ -65,6 +65,7 @@ type fakeMachine struct {
 	collects  bool              // but for those that collect
 	mended    time.Time         // when that is over; zero for never
 	skips     map[string]string // reasons, by the ids of tests
+	comes     time.Time         // it is offline until then
 	clashes   string            // the test at which a chunk gives way, if it may
 }
 
@@ -193,7 +194,7 @@ func (m *fakeMesh) run(t *fakeTask, s labmesh.Spec) {
 		t.Worker = api.Text(cmp.Or(s.Requirements.WorkerID, m.workers[0]))
 		m.mu.Unlock()
 		wait := m.pending + m.machines[cmp.Or(s.Requirements.WorkerID, m.workers[0])].imports
-		time.Sleep(m.machines[s.Requirements.WorkerID].queue)
+		time.Sleep(m.machines[s.Requirements.WorkerID].queue + max(time.Until(m.machines[labmesh.WorkerID(t.Worker)].comes), 0))
 		if m.full[s.Requirements.WorkerID] {
 			wait = time.Hour
 		} else {
@@ -434,7 +435,7 @@ func (m *fakeMesh) Workers(context.Context) (list []api.WorkerSummary, err error
 	defer m.mu.Unlock()
 	for _, id := range m.workers {
 		status := "active"
-		if m.dead[id] {
+		if m.dead[id] || time.Now().Before(m.machines[id].comes) {
 			status = "offline"
 		}
 		list = append(list, api.WorkerSummary{ID: id, Hostname: "host-" + string(id), Status: status, Slots: max(m.cores, 1), Running: m.machines[id].running, SlotsUsed: m.machines[id].used})

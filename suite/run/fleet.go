@@ -46,6 +46,9 @@ func (f *fleet) look() {
 	if f.news == nil {
 		f.news = make(chan census, 1)
 	}
+	if f.asking {
+		f.take(<-f.news)
+	}
 	f.ask()
 	f.take(<-f.news)
 }

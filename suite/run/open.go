@@ -37,21 +37,28 @@ type told struct {
 	err error    // why it tells nothing
 }
 
+// opens reports whether the suite may have openings.
+func (c *collector) opens() bool {
+	cfg := c.link.cfg
+	_, fits := cfg.Quarantine.ForChunk(c.link.began)
+	parted := cfg.Shards.Parallel == 1 && cfg.choosesLate() && cfg.Together != "" // it would be dealt the tests in parts, and might pass over some
+	return (cfg.Framework == Pytest || cfg.Framework == Unittest) && !cfg.CollectOnly && fits && !parted
+}
+
+// choosesLate reports whether the first test to run is known only when all are.
+func (c *Config) choosesLate() bool {
+	return c.FailFast || c.Shards.Part > 0 || c.Choice.any() || c.Attempt > 1
+}
+
 // open has the slots begin with a share of the suite each: else they would be idle while one collects it, and would all load
 // their interpreters at the same time after that. Each has to collect all of it to know its share: the first that has says what there is.
 func (c *collector) open() {
 	cfg := c.link.cfg
-	_, fits := cfg.Quarantine.ForChunk(c.link.began)
-	if cfg.Framework != Pytest && cfg.Framework != Unittest || cfg.Attempt > 1 || cfg.CollectOnly || !fits {
+	if !c.opens() {
 		return
 	}
-	part := cfg.FailFast || cfg.Shards.Part > 0 || cfg.Choice.any() // the first test to run is known when all are
-	alone := cfg.Shards.Parallel == 1
-	if alone && part && cfg.Together != "" {
-		return // it would be dealt the tests in parts, and might pass over some
-	}
 	var slots, taken []labmesh.WorkerID
-	fastest := slices.SortedFunc(slices.Values(c.fleet.usable), func(a, b suite.Worker) int {
+	fastest := slices.SortedFunc(slices.Values(c.newcomers()), func(a, b suite.Worker) int {
 		return cmp.Or(cmp.Compare(c.fleet.busy[a.ID], c.fleet.busy[b.ID]), cmp.Compare(b.Gauged, a.Gauged))
 	})
 	for _, w := range fastest {
@@ -64,23 +71,50 @@ func (c *collector) open() {
 	if most := cfg.Shards.Parallel; most > 0 {
 		slots = slots[:min(len(slots), most)]
 	}
-	part = part || cfg.Together != "" && !alone
+	part := cfg.choosesLate() || cfg.Together != "" && cfg.Shards.Parallel != 1
 	if len(slots) < 2 || cfg.TestFiles >= fastest[0].Slots { // the first need not wait for the ledger: its threads do not depend on that
 		c.begin(slots, suite.Openings(len(slots), cfg.TestFiles, 1, part), cfg.TestFiles)
 	}
+	busy := 0
 	if cfg.TestFiles > 0 && len(slots) > 1 {
-		busy := int(c.earlier.readNumber(fmt.Sprintf(slotsBusy, cfg.TestFiles)))
+		busy = int(c.earlier.readNumber(fmt.Sprintf(slotsBusy, cfg.TestFiles)))
 		c.begin(slots, suite.Openings(len(slots), cfg.TestFiles, busy, part), max(cfg.TestFiles, busy))
-		if busy == 0 && (len(cfg.Paths) != 1 || !strings.Contains(cfg.Paths[0], "::")) {
-			busy = slotsForFile * cfg.TestFiles
-		}
-		if len(c.opened) == 1 {
-			slots = eachFirst(slots)
-		}
-		c.more = slots[:min(busy, len(slots))]
 	}
+	if busy == 0 && (len(cfg.Paths) != 1 || !strings.Contains(cfg.Paths[0], "::")) {
+		busy = slotsForFile * cfg.TestFiles
+	}
+	if len(c.opened) == 1 {
+		slots = eachFirst(slots)
+	}
+	c.room, c.more = busy, slots[len(c.opened):]
 	if len(c.opened) == 1 { // it may be over soon
 		c.others.ask(c.opened[0].worker, c.openOthers())
+	}
+}
+
+// newcomers are the workers that can take tests, and could not when this was last asked.
+func (c *collector) newcomers() (come []suite.Worker) {
+	for _, w := range c.fleet.usable {
+		if !slices.Contains(c.met, w.ID) {
+			come, c.met = append(come, w), append(c.met, w.ID)
+		}
+	}
+	return come
+}
+
+// welcome has newcomers begin beside those that still collect the suite. Else each would collect it to say which tests it has, and
+// again to run some.
+func (c *collector) welcome() {
+	before := len(c.met)
+	for i, w := range c.newcomers() {
+		free := w.Slots - w.Taken
+		if len(c.opened) == 0 || c.link.cfg.Shards.Parallel > 0 || free == 0 {
+			continue
+		}
+		if before+i <= askedAlike {
+			c.submit(w.ID, suite.Nothing, c.room).lists, free = true, free-1
+		}
+		c.more = append(c.more, slices.Repeat([]labmesh.WorkerID{w.ID}, free)...)
 	}
 }
 
@@ -100,7 +134,7 @@ func eachFirst(slots []labmesh.WorkerID) []labmesh.WorkerID {
 // openOthers has workers that are asked for their tests collect them in openings: else they would import all again to run some.
 func (c *collector) openOthers() map[labmesh.WorkerID]labmesh.TaskID {
 	by := map[labmesh.WorkerID]labmesh.TaskID{}
-	for i := 1; i < min(len(c.more), askedAlike+1) && !slices.Contains(c.more[:i], c.more[i]); i++ {
+	for c.mayWiden() && len(by) < askedAlike && c.more[0] != c.opened[0].worker && by[c.more[0]] == "" {
 		o := c.beside()
 		o.lists, by[o.worker] = true, o.id
 	}
@@ -109,35 +143,43 @@ func (c *collector) openOthers() map[labmesh.WorkerID]labmesh.TaskID {
 
 // widen has more slots collect a suite whose imports prove slow. One that is not needed is not waited for.
 func (c *collector) widen() {
-	for c.collecting() && len(c.opened) < len(c.more) {
+	for c.collecting() && c.mayWiden() {
 		c.beside().late = time.Now()
 	}
 }
 
+// mayWiden reports whether there is a slot for one more opening, and seems to be work for it.
+func (c *collector) mayWiden() bool { return len(c.more) > 0 && len(c.opened) < c.room }
+
 // beside submits one more opening, which runs only what it is given.
 func (c *collector) beside() *opening {
-	n := len(c.opened)
-	c.begin(c.more, slices.Repeat([]suite.Share{suite.Nothing}, n+1), len(c.more))
-	c.opened[n].mute = true
-	return c.opened[n]
+	o := c.submit(c.more[0], suite.Nothing, c.room)
+	o.mute, c.more = true, c.more[1:]
+	return o
 }
 
-// begin submits an opening for each share that has none yet. There seems to be work for so many interpreters.
+// begin submits an opening for each share that has none yet.
 func (c *collector) begin(slots []labmesh.WorkerID, shares []suite.Share, interpreters int) {
-	cfg := c.link.cfg
 	for i := len(c.opened); i < len(shares); i++ {
-		o := &opening{worker: slots[i], share: shares[i]}
-		o.id, o.heard = cfg.taskID(fmt.Sprintf("open-%d", i+1)), time.Now()
-		c.opened = append(c.opened, o)
-		conf := chunkConfig{Suite: cfg.ID, Framework: cfg.Framework, Share: &o.share, Paths: cfg.Paths, Args: slices.Concat(cfg.Select, cfg.Args), Timeout: cfg.CaseTimeout.Seconds(), Try: 1,
-			FailFast: cfg.FailFast && cfg.Retries == 0 && cfg.Quarantine == nil} // the interpreter reads no patterns
-		conf.Quarantine, _ = cfg.Quarantine.ForChunk(c.link.began)
-		s := cfg.spec(conf, fmt.Sprintf("%s, opening %d", cfg.Name, i+1))
-		s.TaskID, s.MaxAttempts = o.id, 1
-		s.Env = c.fleet.env(o.worker, interpreters)
-		bind(&s, o.worker)
-		c.link.submit(s, func(err error) { c.link.refused(o.id, labmesh.CauseConfig, err) }) // as by an older node: the suite goes on without it
+		c.submit(slots[i], shares[i], interpreters)
 	}
+}
+
+// submit submits an opening. There seems to be work for so many interpreters.
+func (c *collector) submit(worker labmesh.WorkerID, share suite.Share, interpreters int) *opening {
+	cfg, n := c.link.cfg, len(c.opened)+1
+	o := &opening{worker: worker, share: share}
+	o.id, o.heard = cfg.taskID(fmt.Sprintf("open-%d", n)), time.Now()
+	c.opened = append(c.opened, o)
+	conf := chunkConfig{Suite: cfg.ID, Framework: cfg.Framework, Share: &o.share, Paths: cfg.Paths, Args: slices.Concat(cfg.Select, cfg.Args), Timeout: cfg.CaseTimeout.Seconds(), Try: 1,
+		FailFast: cfg.FailFast && cfg.Retries == 0 && cfg.Quarantine == nil} // the interpreter reads no patterns
+	conf.Quarantine, _ = cfg.Quarantine.ForChunk(c.link.began)
+	s := cfg.spec(conf, fmt.Sprintf("%s, opening %d", cfg.Name, n))
+	s.TaskID, s.MaxAttempts = o.id, 1
+	s.Env = c.fleet.env(worker, interpreters)
+	bind(&s, worker)
+	c.link.submit(s, func(err error) { c.link.refused(o.id, labmesh.CauseConfig, err) }) // as by an older node: the suite goes on without it
+	return o
 }
 
 // openings are the tasks by which workers have begun, one for each.

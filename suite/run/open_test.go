@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/api"
 	"github.com/labmesh/labmesh/internal/must"
 	"github.com/labmesh/labmesh/suite"
 )
@@ -67,4 +68,43 @@ func TestAWorkerThatImportsLongerDoesSoOnce(t *testing.T) {
 			t.Errorf("%s, %+v", rep.Took, rep.Workers)
 		}
 	})
+}
+
+// TestNoSlotImportsTwiceHoweverTheSuiteBegins: before any worker is there, before the second is, or as another node takes it up.
+func TestNoSlotImportsTwiceHoweverTheSuiteBegins(t *testing.T) {
+	t.Parallel()
+	const imports, tests, slack = 10 * time.Second, 200, 3 * time.Second
+	for name, c := range map[string]struct {
+		first, second time.Duration // until the workers come
+		attempt       int
+		tasks         int
+	}{
+		"no worker yet":               {first: time.Second, second: time.Second, tasks: 5},
+		"one after the other":         {first: time.Second, second: 2 * time.Second, tasks: 5},
+		"the second amid the imports": {second: 2 * time.Second, tasks: 4},
+		"the second near their end":   {second: 9 * time.Second, tasks: 4},
+		"taken up":                    {attempt: 2, tasks: 4},
+	} {
+		test := func(t *testing.T) {
+			m := newFake("w1", "w2")
+			m.cores, m.collected, m.machines = 2, lines(tests), map[labmesh.WorkerID]fakeMachine{}
+			m.verdict = func(string, int) (labmesh.TestVerdict, time.Duration) { return labmesh.TestPassed, time.Second }
+			for id, after := range map[labmesh.WorkerID]time.Duration{"w1": c.first, "w2": c.second} {
+				m.busy[id], m.machines[id] = make(chan struct{}, m.cores), fakeMachine{imports: imports, comes: time.Now().Add(after)}
+				time.AfterFunc(after, func() {
+					m.mu.Lock()
+					defer m.mu.Unlock()
+					m.tell(api.Event{Type: labmesh.WorkerJoined, Worker: &api.EventWorker{ID: id}})
+				})
+			}
+			cfg := config(m)
+			cfg.TestFiles, cfg.Attempt = 4, c.attempt
+			rep := within(t, m, cfg)
+			ideal := imports + (c.first+c.second)/2 + tests/4*time.Second
+			if each(t, m, rep, tests); rep.Took > ideal+slack || len(m.specs) > c.tasks {
+				t.Errorf("%s in %d tasks, want %s in %d", rep.Took, len(m.specs), ideal, c.tasks)
+			}
+		}
+		t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
+	}
 }
