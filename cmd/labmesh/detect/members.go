@@ -12,22 +12,34 @@ import (
 
 // How a pyproject.toml names other projects that it takes packages from.
 var (
-	memberList = regexp.MustCompile(`(?m)^\[tool\.uv\.workspace\].*\n(?:(?:[^\[\n].*)?\n)*?\s*members\s*=\s*\[([^\]]*)`)
-	memberWord = regexp.MustCompile(`["']([^"']+)["']`)
-	memberPath = regexp.MustCompile(`=\s*\{[^}\n]*\bpath\s*=\s*["']([^"']+)|(?:file:///\$\{PROJECT_ROOT\}|\{root:uri\})/([^\s"'#;]+)`)
+	memberList  = ofWorkspace("members")
+	excludeList = ofWorkspace("exclude")
+	memberWord  = regexp.MustCompile(`["']([^"']+)["']`)
+	memberPath  = regexp.MustCompile(`=\s*\{[^}\n]*\bpath\s*=\s*["']([^"']+)|(?:file:///\$\{PROJECT_ROOT\}|\{root:uri\})/([^\s"'#;]+)`)
 )
+
+// ofWorkspace matches a list in the table of a workspace.
+func ofWorkspace(key string) *regexp.Regexp {
+	return regexp.MustCompile(`(?m)^\[tool\.uv\.workspace\].*\n(?:(?:[^\[\n].*)?\n)*?\s*` + key + `\s*=\s*\[([^\]]*)`)
+}
 
 // membersOf are the projects that the one in a directory takes packages from, by their paths or as members of a workspace of uv.
 // All are seen from root.
 func membersOf(root, dir string) (all []string) {
 	for queue := []string{dir}; len(queue) > 0; queue = queue[1:] {
 		text := headOf(filepath.Join(root, queue[0]), "pyproject.toml")
-		for _, m := range slices.Concat(memberWord.FindAllStringSubmatch(group(memberList, text), -1), memberPath.FindAllStringSubmatch(text, -1)) {
-			found, _ := fs.Glob(os.DirFS(root), path.Join(queue[0], strings.Join(m[1:], ""))) // a bad pattern names nothing
-			for _, at := range found {
-				if project, _ := projectOf(root, at); project == filepath.Join(root, at) && at != "." && !slices.Contains(all, at) {
-					all, queue = append(all, at), append(queue, at)
-				}
+		named := func(by *regexp.Regexp, in string) (dirs []string) {
+			for _, m := range by.FindAllStringSubmatch(in, -1) {
+				found, _ := fs.Glob(os.DirFS(root), path.Join(queue[0], strings.Join(m[1:], ""))) // a bad pattern names nothing
+				dirs = append(dirs, found...)
+			}
+			return dirs
+		}
+		excluded := named(memberWord, group(excludeList, text))
+		members := slices.DeleteFunc(named(memberWord, group(memberList, text)), func(at string) bool { return slices.Contains(excluded, at) })
+		for _, at := range append(members, named(memberPath, text)...) {
+			if project, _ := projectOf(root, at); project == filepath.Join(root, at) && at != "." && !slices.Contains(all, at) {
+				all, queue = append(all, at), append(queue, at)
 			}
 		}
 	}

@@ -10,6 +10,7 @@ import (
 func TestProjectsThatOneTakesPackagesFromAreSources(t *testing.T) {
 	for config, want := range map[string]string{
 		"[tool.uv.workspace]\n# all\nmembers = [\n  'libs/*',\n  \"gone\",\n]\n": "libs/core/src libs/flat",
+		"[tool.uv.workspace]\nexclude = ['libs/f*']\nmembers = ['libs/*']\n":     "libs/core/src",
 		"[tool.uv.sources]\ncore = { editable = true, path = 'libs/core' }\n":    "libs/core/src",
 		"[tool.poetry.dependencies]\nflat = {path = './libs/flat'}\n":            "libs/flat libs/core/src",
 		"dev = ['-e file:///${PROJECT_ROOT}/libs/core#egg=core']\n":              "libs/core/src",
