@@ -35,12 +35,12 @@ func (r *reader) condaFile(name string) error {
 	return nil
 }
 
-// condaLines are the packages of such a file as pip would name them, and the series of Python that it asks for, if any.
+// condaLines are the packages of such a file as pip would name them, with Python among them.
 // Where conda has a name of its own, no interpreter has that.
-func condaLines(text []byte) (lines []string, python string, err error) {
+func condaLines(text []byte) (lines []string, err error) {
 	var file struct{ Dependencies []any }
 	if err := yaml.Unmarshal(text, &file); err != nil {
-		return nil, "", err
+		return nil, err
 	}
 	for _, entry := range file.Dependencies {
 		more, _ := entry.(map[string]any)
@@ -53,26 +53,24 @@ func condaLines(text []byte) (lines []string, python string, err error) {
 		spec, _ := entry.(string)
 		switch m := condaPackage.FindStringSubmatch(spec); {
 		case m == nil, m[1] == "pip":
-		case m[1] == "python":
-			python = m[2]
 		case m[2] != "":
 			lines = append(lines, m[1]+"=="+m[2]+".*")
 		default:
 			lines = append(lines, m[1]+m[3])
 		}
 	}
-	return lines, python, nil
+	return lines, nil
 }
 
 // hasConda reports whether the interpreter that a task would find has all that a file for conda lists.
 func (e *Environments) hasConda(ctx context.Context, p *plan, r *reader) bool {
 	text, _ := r.text(p.conda) // it has been read
-	lines, series, err := condaLines(text)
+	lines, err := condaLines(text)
 	if err != nil {
 		return false
 	}
 	python, usable, err := e.interpreter(ctx, p.want)
-	if err != nil || !usable || series != "" && !strings.HasPrefix(python.Version+".", series+".") {
+	if err != nil || !usable {
 		return false
 	}
 	said, err := e.asked.ask(ctx, python, question{Lines: append(lines, r.lines...), Check: true})

@@ -52,10 +52,12 @@ func TestCondaIsLeftAloneWhereTheMachineHasAll(t *testing.T) {
 	for list, made := range map[string]bool{
 		"[python>=3, pip, 'conda-forge::pytest >=6', {pip: [-e ., pluggy]}]": false,
 		"[python=" + series + ", pytest=" + major + "]":                      false,
-		"[python=2.7, pytest]":    true,
-		"[pytest=1.*=py_0]":       true,
-		"[pytest, {pip: [nope]}]": true,
-		"[pytest, c-compiler]":    true,
+		"[python=2.7, pytest]":      true,
+		"[python>=4, pytest]":       true,
+		"['python >=2,<3', pytest]": true,
+		"[pytest=1.*=py_0]":         true,
+		"[pytest, {pip: [nope]}]":   true,
+		"[pytest, c-compiler]":      true,
 	} {
 		m := newMachine(t, "", "micromamba", micromamba)
 		in := must.Get(m.all.Install(t.Context(), m.attempt(runs("python3", nil), "environment.yml", "channels: [conda-forge]\ndependencies: "+list), func() {}))(t)

@@ -183,6 +183,10 @@ def lacking(lines, deep):
             return line
         if asked.marker and not any(asked.marker.evaluate({"extra": e}) for e in extras):
             continue
+        if asked.name == "python":  # as conda has it
+            if not asked.specifier.contains("%d.%d.%d" % sys.version_info[:3]):
+                return line
+            continue
         try:
             dist = metadata.distribution(asked.name)
         except metadata.PackageNotFoundError:
