@@ -11,14 +11,21 @@ from typing import TYPE_CHECKING
 from labmesh_events import here, start
 
 if TYPE_CHECKING:
+    from typing import Any
+
     from coverage import Coverage
-    from pytest_cov.plugin import CovPlugin
+    from pytest_cov.plugin import CovPlugin  # type: ignore[import-untyped]
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 
 
 def hides_root(pattern: str) -> bool:
     return fnmatch.fnmatch(os.path.join(here, "_.py"), pattern) and not fnmatch.fnmatch("/_/_.py", pattern)
+
+
+def omitted(cov: "Coverage", section: str) -> "list[str]":
+    patterns = cov.get_option(section + ":omit")
+    return list(patterns) if isinstance(patterns, (list, tuple)) else []
 
 
 def measure_into(file: str) -> None:
@@ -30,11 +37,11 @@ def measure_into(file: str) -> None:
     plain = coverage.Coverage.start
 
     def begin(self: coverage.Coverage) -> None:
-        coverage.Coverage.start = plain  # tests may measure too
-        self.set_option("run:omit", [pattern for pattern in self.get_option("run:omit") or () if not hides_root(pattern)])
+        coverage.Coverage.start = plain  # type: ignore[method-assign]  # tests may measure too
+        self.set_option("run:omit", [pattern for pattern in omitted(self, "run") if not hides_root(pattern)])
         plain(self)
 
-    coverage.Coverage.start = begin
+    coverage.Coverage.start = begin  # type: ignore[method-assign]
 
 
 def leave_reports(coverage: "CovPlugin", fail_under: "float | None") -> dict:
@@ -72,11 +79,11 @@ def tally(cov: "Coverage", asked: dict) -> "dict | None":
     """What a report counts, by which the node of the suite finds the total: see suite/cover/python.go. None where one is wrong on this machine."""
     from coverage import CoverageException
 
-    if any(map(hides_root, cov.get_option("report:omit") or ())):
+    if any(map(hides_root, omitted(cov, "report"))):
         return None
     files, analyze, root = {}, cov._analyze, os.path.join(os.path.realpath(here), "")
 
-    def count(*args: object, **named: object) -> object:
+    def count(*args: "Any", **named: "Any") -> "Any":
         found = analyze(*args, **named)
         path = os.path.realpath(found.filename)
         if not is_ours(path):
@@ -86,7 +93,7 @@ def tally(cov: "Coverage", asked: dict) -> "dict | None":
             files[name] = {"all": found.numbers.n_statements + found.numbers.n_branches, "missed": missed}
         return found
 
-    cov._analyze = count  # the JSON report takes longer, and has no branches before 6.5
+    cov._analyze = count  # type: ignore[method-assign]  # the JSON report takes longer, and has no branches before 6.5
     try:
         with warnings.catch_warnings():
             warnings.simplefilter("ignore")
