@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"unicode/utf8"
@@ -247,6 +248,11 @@ func (p *plan) urgent(it *item) bool {
 // then what is left of its group, then whole groups, and if need be a part of one.
 func (p *plan) regular(s slot) []*item {
 	order := p.q.backlog.by(s.w, (*group).longest)
+	if slices.ContainsFunc(p.slots, func(o slot) bool { return o.grows() }) { // such a one can take over only what comes after its own
+		slices.SortStableFunc(order, func(a, b *group) int {
+			return cmp.Or(cmp.Compare(b.longest(), a.longest()), b.waiting[0].number-a.waiting[0].number)
+		})
+	}
 	goal, final := p.goal(s)
 	f := p.q.opts.filler(s, goal*s.w.Speed())
 	enough := wholeGroups

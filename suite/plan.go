@@ -216,6 +216,17 @@ func takenLast(a, b slot) int {
 	return -1
 }
 
+// sooner orders slots by when they are free. An interpreter that waits for more goes before all: it has made its imports.
+func sooner(a, b slot) int {
+	when := func(s slot) float64 {
+		if s.grows() && s.idle() {
+			return s.free - 2*aheadSeconds
+		}
+		return s.free
+	}
+	return cmp.Compare(when(a), when(b))
+}
+
 // rest is how long it takes from now if all slots finish together.
 func (p *plan) rest() float64 { return p.work / p.speed }
 
@@ -235,7 +246,7 @@ func (p *plan) chunk() (*chunk, slot) {
 	ready := slices.DeleteFunc(slices.Clone(p.slots), func(s slot) bool {
 		return s.free > aheadSeconds && !s.soon || s.queued > 0 || s.grows() && !s.last.asked.IsZero() || p.full && !s.grows()
 	})
-	slices.SortStableFunc(ready, func(a, b slot) int { return cmp.Or(takenLast(a, b), cmp.Compare(a.free, b.free)) })
+	slices.SortStableFunc(ready, func(a, b slot) int { return cmp.Or(takenLast(a, b), sooner(a, b)) })
 	for _, one := range ready {
 		for _, s := range one.ways() {
 			if items, try := p.fill(s); len(items) > 0 {

@@ -132,6 +132,12 @@ func (r rebalance) yield() (orders []Order) {
 	return orders
 }
 
+// taker is the same for slots that could take over the same cases.
+type taker struct {
+	like  listers
+	grows bool
+}
+
 // balance has the slots that would be done last leave something to one that nothing waits for: a chunk
 // that has not begun, or cases of the one that runs.
 func (r rebalance) balance() []Order {
@@ -144,13 +150,14 @@ func (r rebalance) balance() []Order {
 		}
 	}
 	slots := slices.Clone(r.plan.slots)
-	slices.SortStableFunc(slots, func(a, b slot) int { return cmp.Compare(a.free, b.free) })
-	seen := map[listers]bool{}
+	slices.SortStableFunc(slots, sooner)
+	seen := map[taker]bool{}
 	for at, s := range slots {
-		if s.taken || s.queued > 0 || s.free > aheadSeconds && !s.soon || seen[s.w.like] || r.plan.full && !s.grows() {
+		kind := taker{s.w.like, s.grows()}
+		if s.taken || s.queued > 0 || s.free > aheadSeconds && !s.soon || seen[kind] || r.plan.full && !s.grows() {
 			continue
 		}
-		if seen[s.w.like] = true; r.q.backlog.waitsFor(s.w) {
+		if seen[kind] = true; r.q.backlog.waitsFor(s.w) {
 			return nil
 		}
 		for i := len(slots) - 1; i > at; i-- {

@@ -108,3 +108,34 @@ func TestNoSlotImportsTwiceHoweverTheSuiteBegins(t *testing.T) {
 		t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
 	}
 }
+
+// TestNoInterpreterIdlesBesideSlotsThatHaveNone, on machines with more slots than begin to collect a suite of few files.
+func TestNoInterpreterIdlesBesideSlotsThatHaveNone(t *testing.T) {
+	t.Parallel()
+	const imports, tests = 8 * time.Second, 400
+	for _, c := range []struct {
+		workers, slots, files int
+		most                  time.Duration
+	}{{1, 8, 1, 34 * time.Second}, {1, 16, 1, 27 * time.Second}, {1, 16, 3, 27 * time.Second}, {3, 8, 1, 25 * time.Second}} {
+		test := func(t *testing.T) {
+			m := newFake([]labmesh.WorkerID{"w1", "w2", "w3"}[:c.workers]...)
+			m.cores, m.machines = c.slots, map[labmesh.WorkerID]fakeMachine{}
+			m.verdict = func(string, int) (labmesh.TestVerdict, time.Duration) {
+				return labmesh.TestPassed, 300 * time.Millisecond
+			}
+			for _, id := range m.workers {
+				m.busy[id], m.machines[id] = make(chan struct{}, m.cores), fakeMachine{imports: imports}
+			}
+			for i := range tests {
+				m.collected += line(fmt.Sprintf("test_%d.py::test_%d", i*c.files/tests, i), "")
+			}
+			cfg := config(m)
+			cfg.TestFiles = c.files
+			rep := within(t, m, cfg)
+			if each(t, m, rep, tests); rep.Took > c.most || len(m.records) < len(m.specs) {
+				t.Errorf("%s, and %d of %d tasks have run tests", rep.Took, len(m.records), len(m.specs))
+			}
+		}
+		t.Run(fmt.Sprint(c), func(t *testing.T) { synctest.Test(t, test) })
+	}
+}
