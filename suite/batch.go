@@ -38,7 +38,8 @@ func lastBatch(p *plan, s slot, brief bool) (seconds float64, final bool) {
 	if sure && able <= 1 && p.waits/s.w.Speed()-seconds < batchStart { // no other slot would be done with the rest sooner
 		return math.Inf(1), true
 	}
-	return seconds, true
+	half := p.waits / float64(p.q.backlog.waiting()) / s.w.Speed() / 2 // of a file: else each slot rounds down, and the rest takes one more start
+	return seconds + half, true
 }
 
 // batchRan learns how long the files of a chunk take that have run at once: an equal part each.

@@ -148,19 +148,19 @@ func TestAGoSubtestMayHaveAnotherNameInItsRetry(t *testing.T) {
 	}
 }
 
-// batches runs files of a command on two slots, where each chunk takes a second to start. It returns the time of all, and how many chunks there were.
-func batches(t *testing.T, seconds []float64, known bool) (took time.Duration, chunks int) {
+// batches runs files of a command on some slots, where each chunk takes a second to start. It returns the time of all, and how many chunks there were.
+func batches(t *testing.T, seconds []float64, slots int, known bool) (took time.Duration, chunks int) {
 	t.Helper()
 	var files []suite.Case
 	truth := map[string]float64{}
 	for i, s := range seconds {
 		name := fmt.Sprint(i, ".js")
 		if files, truth[name] = append(files, suite.Case{ID: name, File: name, Whole: true}), s; known {
-			files[i].Seconds = s + 2/float64(len(seconds))
+			files[i].Seconds = s + float64(slots)/float64(len(seconds))
 		}
 	}
 	q := suite.New(files, suite.Options{Batched: true})
-	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 2}})
+	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: slots}})
 	type run struct {
 		suite.Chunk
 		end time.Time
@@ -176,7 +176,7 @@ func batches(t *testing.T, seconds []float64, known bool) (took time.Duration, c
 			runs = slices.DeleteFunc(runs, func(r run) bool { return r.ID == o.Withdraw })
 			q.Ended(o.Withdraw, suite.Source{}, suite.End{Cause: labmesh.CauseCancelled}, now)
 		}
-		for i := range runs[:min(len(runs), 2)] {
+		for i := range runs[:min(len(runs), slots)] {
 			if r := &runs[i]; r.end.IsZero() {
 				q.Started(r.ID, now)
 				r.end = now.Add(time.Second)
@@ -214,7 +214,20 @@ func TestFilesThatRunAtOnceShareFewStarts(t *testing.T) {
 		for i := range seconds {
 			seconds[i] = c.mean * []float64{0.2, 0.5, 2.5, 0.8}[i%4]
 		}
-		if took, chunks := batches(t, seconds, c.known); took.Seconds() > c.within {
+		if took, chunks := batches(t, seconds, 2, c.known); took.Seconds() > c.within {
+			t.Errorf("%+v: %s in %d chunks", c, took, chunks)
+		}
+	}
+}
+
+func TestEvenFilesOnManySlotsTakeOneStart(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ files, slots int }{{48, 8}, {31, 8}, {48, 16}, {12, 4}} {
+		seconds := make([]float64, c.files)
+		for i := range seconds {
+			seconds[i] = 1 + float64(i%3)/200
+		}
+		if took, chunks := batches(t, seconds, c.slots, true); chunks != c.slots {
 			t.Errorf("%+v: %s in %d chunks", c, took, chunks)
 		}
 	}
