@@ -50,3 +50,26 @@ func TestNoLongTestIsLeftForOneMoreStart(t *testing.T) {
 		}
 	}
 }
+
+// TestNewPackagesShareTheSlots: no package is cut for all of them, with a long rest for the last.
+func TestNewPackagesShareTheSlots(t *testing.T) {
+	t.Parallel()
+	const tests, each = 24, 0.8
+	for _, c := range []struct{ packages, slots int }{{2, 4}, {2, 8}, {4, 8}, {4, 16}} {
+		var list []suite.Case
+		truths := map[string]truth{}
+		for i := range c.packages * tests {
+			one := suite.Case{File: fmt.Sprint("./p", i/tests), Name: fmt.Sprint("Test", i)}
+			one.ID = one.File + "::" + one.Name
+			list, truths[one.ID] = append(list, one), truth{seconds: each}
+		}
+		m := &model{q: suite.New(list, suite.Options{Overhead: 0.1, Start: 1}), cases: truths, workers: machines(0.1, slices.Repeat([]float64{1}, c.slots)...),
+			latency: 0.01, start: func(string) float64 { return 1 }}
+		if err := m.run(); err != nil {
+			t.Errorf("%+v: %v", c, err)
+		}
+		if best := 1.1 + each*float64(len(list)/c.slots); m.now > best+0.3 || m.begins != c.slots {
+			t.Errorf("%+v: %.1f s and %d starts, want %.1f s", c, m.now, m.begins, best)
+		}
+	}
+}
