@@ -28,7 +28,7 @@ func (p *plan) files(s slot) []*item {
 		switch {
 		case len(f.items) == 0 && p.splits(g, goal, len(order)):
 			if f.goal = max(goal, splitStarts*g.start); !p.tells(g) {
-				f.goal = (g.seconds-g.start)/p.slotsFor(g, order, goal) + startLeast // an equal share for each: to leave a rest would cost one more start
+				f.goal = (g.seconds-g.start)/slotsFor(p, g, order, goal) + startLeast // an equal share for each: to leave a rest would cost one more start
 			}
 			for _, it := range g.waiting {
 				if p.allowed(s, it) && !f.take(it) && f.full {
@@ -52,7 +52,7 @@ func (p *plan) files(s slot) []*item {
 }
 
 // slotsFor is how many of the idle slots a file gets, beside the others that are split.
-func (p *plan) slotsFor(g *group, order []*group, goal float64) float64 {
+func slotsFor(p *plan, g *group, order []*group, goal float64) float64 {
 	all := 0.0
 	for _, other := range order {
 		if p.splits(other, goal, len(order)) {
