@@ -27,7 +27,7 @@ const (
 	collectTries      = 3 // whatever held the list may be gone before it is read
 	whyEvery          = 1500 * time.Millisecond
 	openPatience      = 3 * time.Second        // for an opening to begin, until a task of its own collects the cases
-	justBegun         = 300 * time.Millisecond // until then a collection has imported nothing of the suite, and makes way for openings
+	justBegun         = 300 * time.Millisecond // until then a collection has hardly come to the suite, and makes way for openings
 	collectPart       = 0.8                    // of the time that a collection took, to start an interpreter for a chunk
 	overheadLeast     = 0.1                    // seconds
 	overheadMost      = 30.0                   // seconds
@@ -64,12 +64,8 @@ type collected struct {
 
 // collector finds out which cases there are: from workers that have begun with a share of the suite, or from one that only collects.
 type collector struct {
-	link    *link
-	fleet   *fleet
-	others  *others
-	earlier *earlierRuns
+	opener
 
-	opened   []*opening
 	asked    *opening           // which cases there are
 	tells    chan *told         // it
 	missed   []api.Event        // that came of openings while the cases were collected
@@ -79,9 +75,6 @@ type collector struct {
 	builders []labmesh.WorkerID // that were asked to build these after the first could not
 	overhead float64            // seconds that a chunk is thought to take besides its cases
 	took     time.Duration      // for an opening to collect them
-	more     []labmesh.WorkerID // further slots that are to have openings if that takes long
-	room     int                // for how many openings in all there seems to be work
-	met      []labmesh.WorkerID // that could take tests when openings were made
 	waiting  string             // why nothing is collected yet
 }
 
@@ -99,7 +92,7 @@ func (c *collector) collect(ctx context.Context) (list suite.List, err error) {
 	for try := 1; ; try++ {
 		id := c.link.cfg.taskID(fmt.Sprintf("collect-%d", try))
 		switch told, err := c.collectBy(ctx, id); {
-		case ctx.Err() == nil && (errors.Is(err, errOpened) || c.fleet.failed(err) || brokeOff(err, try)):
+		case errors.Is(err, errOpened), ctx.Err() == nil && (c.fleet.failed(err) || brokeOff(err, try)):
 			continue
 		case err != nil || ctx.Err() != nil:
 			return list, err

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/labmesh/labmesh"
-	"github.com/labmesh/labmesh/api"
 	"github.com/labmesh/labmesh/suite"
 )
 
@@ -30,17 +29,23 @@ type opening struct {
 	lists  bool      // it is asked which tests its worker has
 }
 
-// told is what an opening has found in the suite on the way to its share.
-type told struct {
-	suite.List
-	by  *opening // nil for a task that only collects
-	err error    // why it tells nothing
+// opener decides which slots begin before the cases are known, and submits their openings.
+type opener struct {
+	link    *link
+	fleet   *fleet
+	others  *others
+	earlier *earlierRuns
+
+	opened []*opening
+	more   []labmesh.WorkerID // further slots that are to have openings if it takes long to collect the suite
+	room   int                // for how many openings in all there seems to be work
+	met    []labmesh.WorkerID // that could take tests when openings were made
 }
 
 // opens reports whether the suite may have openings.
-func (c *collector) opens() bool {
-	cfg := c.link.cfg
-	_, fits := cfg.Quarantine.ForChunk(c.link.began)
+func (op *opener) opens() bool {
+	cfg := op.link.cfg
+	_, fits := cfg.Quarantine.ForChunk(op.link.began)
 	parted := cfg.Shards.Parallel == 1 && cfg.choosesLate() && cfg.Together != "" // it would be dealt the tests in parts, and might pass over some
 	return (cfg.Framework == Pytest || cfg.Framework == Unittest) && !cfg.CollectOnly && fits && !parted
 }
@@ -52,14 +57,14 @@ func (c *Config) choosesLate() bool {
 
 // open has the slots begin with a share of the suite each: else they would be idle while one collects it, and would all load
 // their interpreters at the same time after that. Each has to collect all of it to know its share: the first that has says what there is.
-func (c *collector) open() {
-	cfg := c.link.cfg
-	if !c.opens() {
+func (op *opener) open() {
+	cfg := op.link.cfg
+	if !op.opens() {
 		return
 	}
 	var slots, taken []labmesh.WorkerID
-	fastest := slices.SortedFunc(slices.Values(c.newcomers()), func(a, b suite.Worker) int {
-		return cmp.Or(cmp.Compare(c.fleet.busy[a.ID], c.fleet.busy[b.ID]), cmp.Compare(b.Gauged, a.Gauged))
+	fastest := slices.SortedFunc(slices.Values(op.newcomers()), func(a, b suite.Worker) int {
+		return cmp.Or(cmp.Compare(op.fleet.busy[a.ID], op.fleet.busy[b.ID]), cmp.Compare(b.Gauged, a.Gauged))
 	})
 	for _, w := range fastest {
 		one := []labmesh.WorkerID{w.ID}
@@ -73,30 +78,30 @@ func (c *collector) open() {
 	}
 	part := cfg.choosesLate() || cfg.Together != "" && cfg.Shards.Parallel != 1
 	if len(slots) < 2 || cfg.TestFiles >= fastest[0].Slots { // the first need not wait for the ledger: its threads do not depend on that
-		c.begin(slots, suite.Openings(len(slots), cfg.TestFiles, 1, part), cfg.TestFiles)
+		op.begin(slots, suite.Openings(len(slots), cfg.TestFiles, 1, part), cfg.TestFiles)
 	}
 	busy := 0
 	if cfg.TestFiles > 0 && len(slots) > 1 {
-		busy = int(c.earlier.readNumber(fmt.Sprintf(slotsBusy, cfg.TestFiles)))
-		c.begin(slots, suite.Openings(len(slots), cfg.TestFiles, busy, part), max(cfg.TestFiles, busy))
+		busy = int(op.earlier.readNumber(fmt.Sprintf(slotsBusy, cfg.TestFiles)))
+		op.begin(slots, suite.Openings(len(slots), cfg.TestFiles, busy, part), max(cfg.TestFiles, busy))
 	}
 	if busy == 0 && (len(cfg.Paths) != 1 || !strings.Contains(cfg.Paths[0], "::")) {
 		busy = slotsForFile * cfg.TestFiles
 	}
-	if len(c.opened) == 1 {
+	if len(op.opened) == 1 {
 		slots = eachFirst(slots)
 	}
-	c.room, c.more = busy, slots[len(c.opened):]
-	if len(c.opened) == 1 { // it may be over soon
-		c.others.ask(c.opened[0].worker, c.openOthers())
+	op.room, op.more = busy, slots[len(op.opened):]
+	if len(op.opened) == 1 { // it may be over soon
+		op.others.ask(op.opened[0].worker, op.openOthers())
 	}
 }
 
 // newcomers are the workers that can take tests, and could not when this was last asked.
-func (c *collector) newcomers() (come []suite.Worker) {
-	for _, w := range c.fleet.usable {
-		if !slices.Contains(c.met, w.ID) {
-			come, c.met = append(come, w), append(c.met, w.ID)
+func (op *opener) newcomers() (come []suite.Worker) {
+	for _, w := range op.fleet.usable {
+		if !slices.Contains(op.met, w.ID) {
+			come, op.met = append(come, w), append(op.met, w.ID)
 		}
 	}
 	return come
@@ -104,17 +109,17 @@ func (c *collector) newcomers() (come []suite.Worker) {
 
 // welcome has newcomers begin beside those that still collect the suite. Else each would collect it to say which tests it has, and
 // again to run some.
-func (c *collector) welcome() {
-	before := len(c.met)
-	for i, w := range c.newcomers() {
+func (op *opener) welcome() {
+	before := len(op.met)
+	for i, w := range op.newcomers() {
 		free := w.Slots - w.Taken
-		if len(c.opened) == 0 || c.link.cfg.Shards.Parallel > 0 || free == 0 {
+		if len(op.opened) == 0 || op.link.cfg.Shards.Parallel > 0 || free == 0 {
 			continue
 		}
 		if before+i <= askedAlike {
-			c.submit(w.ID, suite.Nothing, c.room).lists, free = true, free-1
+			op.submit(w.ID, suite.Nothing, op.room).lists, free = true, free-1
 		}
-		c.more = append(c.more, slices.Repeat([]labmesh.WorkerID{w.ID}, free)...)
+		op.more = append(op.more, slices.Repeat([]labmesh.WorkerID{w.ID}, free)...)
 	}
 }
 
@@ -132,60 +137,60 @@ func eachFirst(slots []labmesh.WorkerID) []labmesh.WorkerID {
 }
 
 // openOthers has workers that are asked for their tests collect them in openings: else they would import all again to run some.
-func (c *collector) openOthers() map[labmesh.WorkerID]labmesh.TaskID {
+func (op *opener) openOthers() map[labmesh.WorkerID]labmesh.TaskID {
 	by := map[labmesh.WorkerID]labmesh.TaskID{}
-	for c.mayWiden() && len(by) < askedAlike && c.more[0] != c.opened[0].worker && by[c.more[0]] == "" {
-		o := c.beside()
+	for op.mayWiden() && len(by) < askedAlike && op.more[0] != op.opened[0].worker && by[op.more[0]] == "" {
+		o := op.beside()
 		o.lists, by[o.worker] = true, o.id
 	}
 	return by
 }
 
 // widen has more slots collect a suite whose imports prove slow. One that is not needed is not waited for.
-func (c *collector) widen() {
-	for c.collecting() && c.mayWiden() {
-		c.beside().late = time.Now()
+func (op *opener) widen() {
+	for op.collecting() && op.mayWiden() {
+		op.beside().late = time.Now()
 	}
 }
 
 // mayWiden reports whether there is a slot for one more opening, and seems to be work for it.
-func (c *collector) mayWiden() bool { return len(c.more) > 0 && len(c.opened) < c.room }
+func (op *opener) mayWiden() bool { return len(op.more) > 0 && len(op.opened) < op.room }
 
 // beside submits one more opening, which runs only what it is given.
-func (c *collector) beside() *opening {
-	o := c.submit(c.more[0], suite.Nothing, c.room)
-	o.mute, c.more = true, c.more[1:]
+func (op *opener) beside() *opening {
+	o := op.submit(op.more[0], suite.Nothing, op.room)
+	o.mute, op.more = true, op.more[1:]
 	return o
 }
 
 // begin submits an opening for each share that has none yet.
-func (c *collector) begin(slots []labmesh.WorkerID, shares []suite.Share, interpreters int) {
-	for i := len(c.opened); i < len(shares); i++ {
-		c.submit(slots[i], shares[i], interpreters)
+func (op *opener) begin(slots []labmesh.WorkerID, shares []suite.Share, interpreters int) {
+	for i := len(op.opened); i < len(shares); i++ {
+		op.submit(slots[i], shares[i], interpreters)
 	}
 }
 
 // submit submits an opening. There seems to be work for so many interpreters.
-func (c *collector) submit(worker labmesh.WorkerID, share suite.Share, interpreters int) *opening {
-	cfg, n := c.link.cfg, len(c.opened)+1
+func (op *opener) submit(worker labmesh.WorkerID, share suite.Share, interpreters int) *opening {
+	cfg, n := op.link.cfg, len(op.opened)+1
 	o := &opening{worker: worker, share: share}
 	o.id, o.heard = cfg.taskID(fmt.Sprintf("open-%d", n)), time.Now()
-	c.opened = append(c.opened, o)
+	op.opened = append(op.opened, o)
 	conf := chunkConfig{Suite: cfg.ID, Framework: cfg.Framework, Share: &o.share, Paths: cfg.Paths, Args: slices.Concat(cfg.Select, cfg.Args), Timeout: cfg.CaseTimeout.Seconds(), Try: 1,
 		FailFast: cfg.FailFast && cfg.Retries == 0 && cfg.Quarantine == nil} // the interpreter reads no patterns
-	conf.Quarantine, _ = cfg.Quarantine.ForChunk(c.link.began)
+	conf.Quarantine, _ = cfg.Quarantine.ForChunk(op.link.began)
 	s := cfg.spec(conf, fmt.Sprintf("%s, opening %d", cfg.Name, n))
 	s.TaskID, s.MaxAttempts = o.id, 1
-	s.Env = c.fleet.env(worker, interpreters)
+	s.Env = op.fleet.env(worker, interpreters)
 	bind(&s, worker)
-	c.link.submit(s, func(err error) { c.link.refused(o.id, labmesh.CauseConfig, err) }) // as by an older node: the suite goes on without it
+	op.link.submit(s, func(err error) { op.link.refused(o.id, labmesh.CauseConfig, err) }) // as by an older node: the suite goes on without it
 	return o
 }
 
 // openings are the tasks by which workers have begun, one for each.
-func (c *collector) openings() map[labmesh.WorkerID]labmesh.TaskID {
+func (op *opener) openings() map[labmesh.WorkerID]labmesh.TaskID {
 	by := map[labmesh.WorkerID]labmesh.TaskID{}
-	for _, o := range c.opened {
+	for _, o := range op.opened {
 		if !o.mute && by[o.worker] == "" {
 			by[o.worker] = o.id
 		}
@@ -193,74 +198,23 @@ func (c *collector) openings() map[labmesh.WorkerID]labmesh.TaskID {
 	return by
 }
 
-// keep puts an event of an opening by until there is a queue, and notes which workers have changed.
-func (c *collector) keep(ev api.Event) {
-	if ev.Worker != nil {
-		c.fleet.forget(ev)
-		return
-	}
-	at := slices.IndexFunc(c.opened, func(o *opening) bool {
-		return ev.Task != nil && ev.Task.ID == o.id || ev.Tests != nil && ev.Tests.Task == o.id
-	})
-	if at < 0 {
-		return
-	}
-	c.missed = append(c.missed, ev)
-	switch o := c.opened[at]; ev.Type {
-	case labmesh.TaskStarted:
-		o.begun = time.Now()
-	case labmesh.TaskEnded:
-		o.mute, c.others.brief = true, append(c.others.brief, o.worker)
-		c.fleet.unable(o.worker, labmesh.Cause(ev.Task.Cause), string(ev.Task.Error))
-	}
-}
-
 // silent reports whether no opening will tell what the cases are.
-func (c *collector) silent() bool {
-	return !slices.ContainsFunc(c.opened, func(o *opening) bool { return !o.mute })
+func (op *opener) silent() bool {
+	return !slices.ContainsFunc(op.opened, func(o *opening) bool { return !o.mute })
 }
 
 // collecting reports whether an opening has begun, and will tell what the cases are.
-func (c *collector) collecting() bool {
-	return slices.ContainsFunc(c.opened, func(o *opening) bool { return !o.begun.IsZero() && !o.mute })
-}
-
-// ask has one of the openings that have begun tell what the cases are.
-func (c *collector) ask() {
-	if c.asked != nil && !c.asked.mute {
-		return
-	}
-	at := slices.IndexFunc(c.opened, func(o *opening) bool { return !o.begun.IsZero() && !o.mute })
-	if at < 0 {
-		return
-	}
-	o := c.opened[at]
-	c.asked = o
-	c.link.jobs.Go(func() {
-		t := &told{by: o}
-		t.List, t.err = c.link.listOf(o.id)
-		select {
-		case c.tells <- t:
-		case <-c.link.work.Done():
-		}
-	})
-}
-
-// behind says that events may be missing, of the openings and of workers.
-func (c *collector) behind() {
-	c.fleet.forgetAll()
-	for _, o := range c.opened {
-		o.task.behind = true
-	}
+func (op *opener) collecting() bool {
+	return slices.ContainsFunc(op.opened, func(o *opening) bool { return !o.begun.IsZero() && !o.mute })
 }
 
 // shut cancels the openings of a suite that does not go on.
-func (c *collector) shut() {
+func (op *opener) shut() {
 	var ids []labmesh.TaskID
-	for _, o := range c.opened {
+	for _, o := range op.opened {
 		ids = append(ids, o.id)
 	}
-	c.link.cancelNow(ids, "the suite does not go on")
+	op.link.cancelNow(ids, "the suite does not go on")
 }
 
 // cancelNow cancels the last tasks of a suite, and returns when the mesh has heard.

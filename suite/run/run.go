@@ -89,7 +89,7 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 	f := &fleet{link: l, fitted: l.began, fits: map[labmesh.WorkerID]fit{}, heard: map[labmesh.WorkerID]int{}, able: map[labmesh.WorkerID]bool{}, single: single{}}
 	o := &others{link: l, fleet: f, news: make(chan listed, askedMost), asked: map[labmesh.WorkerID]labmesh.TaskID{}, begun: map[labmesh.WorkerID]bool{}}
 	r := &runner{
-		cfg: &cfg, link: l, fleet: f, others: o, collector: &collector{link: l, earlier: &earlierRuns{link: l}, fleet: f, others: o, tells: make(chan *told)},
+		cfg: &cfg, link: l, fleet: f, others: o, collector: &collector{opener: opener{link: l, earlier: &earlierRuns{link: l}, fleet: f, others: o}, tells: make(chan *told)},
 		chunks: map[labmesh.TaskID]*task{}, byID: map[suite.ChunkID]*task{}, agreed: make(chan agreed), shares: map[labmesh.WorkerID]Share{}, told: map[string]bool{},
 	}
 	ready := make(chan struct{})
@@ -238,7 +238,7 @@ func (r *runner) adopt() {
 	n := r.queue.Counts()
 	for _, o := range r.collector.opened {
 		c := r.queue.Opened(o.worker, o.share, time.Now())
-		o.chunk, o.spare = c, o.share == suite.Nothing && n.Done() < n.Total
+		o.chunk, o.spare = c, o.share == suite.Nothing && (n.Done() < n.Total || r.cfg.Attempt > 1)
 		r.chunks[o.id], r.byID[c.ID] = &o.task, &o.task
 		if !o.begun.IsZero() {
 			r.queue.Started(c.ID, o.begun)
