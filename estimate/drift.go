@@ -48,3 +48,46 @@ func (d *Drift) OfNew(group Estimate) Estimate {
 	group.Seconds, group.Runs = max((group.Seconds+d.fresh)/float64(d.freshRuns+1), least), d.freshRuns+1
 	return group
 }
+
+// lagLeast is how many seconds longer than before work must have taken for the rest to be thought slower.
+const lagLeast = 1.0
+
+// Lag is how the work of all groups runs now, against earlier runs: a server that tests wait for is down, or a variable has them do more.
+// The zero value knows of none.
+type Lag struct {
+	Overdue float64 // seconds by which work that runs now has taken too long
+
+	groups     map[string]excess
+	all, worst excess
+	runs       int
+}
+
+// excess is how many seconds work took in earlier runs, and how many more now.
+type excess struct{ before, over float64 }
+
+func (e excess) with(before, seconds float64) excess {
+	return excess{e.before + before, e.over + seconds - before}
+}
+
+// Took takes in how many seconds work of a group took, and did before.
+func (l *Lag) Took(group string, before, seconds float64) {
+	if l.groups == nil {
+		l.groups = map[string]excess{}
+	}
+	was := l.groups[group]
+	now := was.with(before, seconds)
+	if was == l.worst || now.over > l.worst.over {
+		l.worst = now
+	}
+	l.groups[group], l.all, l.runs = now, l.all.with(before, seconds), l.runs+1
+}
+
+// Over is how many seconds longer than before the next work seems to take. What has ended counts only if it took twice as long,
+// without the worst group: that has a [Drift] of its own.
+func (l *Lag) Over() float64 {
+	over := l.all.over - l.worst.over
+	if over < max(lagLeast, l.all.before-l.worst.before) {
+		over = 0
+	}
+	return (over + l.Overdue) / float64(l.runs+1)
+}

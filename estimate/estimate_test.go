@@ -38,6 +38,7 @@ func TestTheSpeedOfAMachineIsKnownBetterWithEachRun(t *testing.T) {
 	}
 	for range 100 {
 		m.Ran(1, 2)
+		m.Ran(0.001, 60) // it has changed
 	}
 	if s := m.Speed(); math.Abs(s-0.5) > 0.01 || !m.Proved() {
 		t.Errorf("of what took twice as long: %g, proved %v", s, m.Proved())
@@ -78,5 +79,29 @@ func TestOneSlowRunIsNoDrift(t *testing.T) {
 	}
 	if d.Over() != 0 {
 		t.Errorf("each is still late by %v", d.Over())
+	}
+}
+
+func TestOneSlowGroupIsNoLag(t *testing.T) {
+	t.Parallel()
+	var l estimate.Lag
+	for i, c := range []struct {
+		group                 string
+		before, seconds, over float64
+	}{
+		{"a", 1, 9, 0},
+		{"a", 1, 9, 0},
+		{"b", 0.25, 0.75, 0},   // not a second
+		{"b", 0.25, 4.75, 1},   // 5 s besides a
+		{"c", 10, 12, 0},       // not twice as long
+		{"c", 0.25, 21.25, 3},  // 21 s besides c
+		{"a", 20, 0.000001, 0}, // it was quicker
+	} {
+		if l.Took(c.group, c.before, c.seconds); l.Over() != c.over {
+			t.Errorf("after run %d each is late by %v, want %v", i+1, l.Over(), c.over)
+		}
+	}
+	if l.Overdue = 16; l.Over() != 2 {
+		t.Errorf("while one is overdue each is late by %v", l.Over())
 	}
 }

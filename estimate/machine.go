@@ -40,9 +40,9 @@ func (m *Machine) Speed() float64 {
 // Proved reports whether runs have shown the speed.
 func (m *Machine) Proved() bool { return m.Before > 0 || m.took >= faith }
 
-// Ran takes in how long work took here, and would on a machine of speed 1.
+// Ran takes in how long work took here, and would on a machine of speed 1. What is slower than any machine says nothing of this one: the work has changed.
 func (m *Machine) Ran(expected, took float64) {
-	if expected > 0 {
+	if expected > 0 && took*speedLeast <= expected {
 		m.expected += expected
 		m.took += max(took, least)
 	}

@@ -54,6 +54,8 @@ func (e Estimate) Beside(running float64) float64 {
 
 // Times are how long work took, on a machine of speed 1.
 type Times struct {
+	Lag Lag
+
 	usual  float64
 	own    map[Work]Estimate
 	all    []float64
