@@ -36,14 +36,14 @@ mid AS (SELECT file, name, parameters, coalesce(quantile_disc(seconds, 0.5) FILT
     min(seconds) FILTER (n <= 2) AS lately
   FROM recent GROUP BY ALL)
 SELECT NULL AS file, worker_id AS name, '' AS parameters, sum(m) / sum(seconds) AS m
-FROM recent JOIN mid USING (file, name, parameters) WHERE seconds >= 0.005 AND seconds BETWEEN m / 20 AND m * 20 GROUP BY worker_id HAVING count(*) >= %d
+FROM recent JOIN mid USING (file, name, parameters) WHERE verdict <> 'timeout' AND seconds >= 0.005 AND seconds BETWEEN m / 20 AND m * 20 GROUP BY worker_id HAVING count(*) >= %d
 UNION ALL SELECT file, name, parameters, greatest(m, lately) FROM mid`
 
 // lastTimes asks for the time of each case in its newest run.
 const lastTimes = `SELECT file, name, coalesce(parameters, ''), arg_max(seconds, id) FROM test_results WHERE ` + timed + ` AND %s GROUP BY ALL`
 
-// timed chooses the results whose times count.
-const timed = `verdict IN ('passed', 'failed', 'xfailed', 'xpassed') AND seconds >= 0`
+// timed chooses the results whose times count. A case that ran out of time may well do so again.
+const timed = `verdict IN ('passed', 'failed', 'xfailed', 'xpassed', 'timeout') AND seconds >= 0`
 
 // What the Go packages of a repository took before their first test, its Python files and classes to be set up, and the files of a
 // command in all, as chunks have told.

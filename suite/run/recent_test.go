@@ -97,6 +97,15 @@ func TestRunsOfATestThatHasChangedSayNothingOfTheWorker(t *testing.T) {
 	}
 }
 
+func TestWhatRanOutOfTimeTwiceIsLong(t *testing.T) {
+	t.Parallel()
+	runs := oldRuns(t, "main")
+	must.Get(runs.cfg.Mesh.(oldMesh).db.Exec("UPDATE test_results SET verdict = if(seconds <= 2, 'timeout', 'passed'), seconds = if(seconds <= 2, 9, 1)"))(t)
+	if h := runs.askHistory()(oldCases()); h.seconds[estimate.Work{Group: "tests/it's.py", Name: "daily"}] != 9 || h.speeds["w1"] != 1 {
+		t.Errorf("%+v", h)
+	}
+}
+
 func TestWhatTookLongerTwiceHasBecomeSlower(t *testing.T) {
 	t.Parallel()
 	for days, want := range map[int]float64{1: 1, 2: 9} {
