@@ -48,6 +48,24 @@ func (b *backlog) rewind(c *chunk, v *verdicts, lost bool) {
 	}
 }
 
+// takeBack takes from a chunk the cases that it has given, by their ids. An older worker gives the rest of a chain that it has come to
+// meanwhile. That is left until the chunk ends: the chain has broken off, and begins again then.
+func (b *backlog) takeBack(c *chunk, given map[string]bool) []*item {
+	kept := map[*item]bool{} // by the first of each chain
+	for _, it := range c.items {
+		if chain := b.chain(it); len(chain) > 0 && !given[it.Case.ID] {
+			kept[chain[0]] = true
+		}
+	}
+	return c.giveBack(func(it *item) bool {
+		if chain := b.chain(it); given[it.Case.ID] && len(chain) > 0 && kept[chain[0]] {
+			c.unheard = true
+			return false
+		}
+		return given[it.Case.ID]
+	})
+}
+
 // mayRetry reports whether the rest of a case's chain has ended.
 func (b *backlog) mayRetry(it *item) bool {
 	for _, other := range slices.Backward(b.chain(it)) { // mostly the last one tells

@@ -36,7 +36,7 @@ type asking struct {
 	asked   time.Time // when it was, while that is open
 	keeps   time.Time // it is not asked before
 	adding  []*item   // cases that it was asked to run, until it answers
-	unheard bool      // an answer was lost: nobody knows which cases it has
+	unheard bool      // it may not have all cases that it is thought to, as when an answer was lost
 }
 
 // opening is what a chunk has that began before its cases were known.
@@ -90,10 +90,10 @@ func (c *chunk) filesStarted(files int, inCases float64, start *estimate.Start, 
 
 // behindSlow is how long a new case is thought to take, at least, while the one before it has run for so many seconds at speed 1. Slow tests
 // stand together, also after so many quick ones that the mean of their file does not show it.
-func behindSlow(running float64) float64 {
-	const slow = 3 // seconds
-	return (running - slow) / 2
-}
+func behindSlow(running float64) float64 { return (running - slowCase) / 2 }
+
+// slowCase is after how many seconds a case that still runs says something of others.
+const slowCase = 3
 
 // guess makes the estimate of what is left again: cases may have been guessed when less was known.
 func (c *chunk) guess(times *estimate.Times, now time.Time) {
@@ -238,6 +238,21 @@ func (u *underway) ids() []ChunkID {
 func (u *underway) running(start float64, now time.Time) (seconds float64) {
 	for _, c := range u.chunks {
 		seconds += c.running(start, now)
+	}
+	return seconds
+}
+
+// overdue is how many seconds at speed 1 the cases that run have taken too long, together, by what they took before. The first case of a chunk
+// does not count: it may set up what each further interpreter would need too.
+func (u *underway) overdue(now time.Time) (seconds float64) {
+	for _, c := range u.chunks {
+		running := c.running(0, now)
+		if running <= slowCase || c.seen == 0 || c.starts != nil {
+			continue
+		}
+		if it := c.next(); it != nil && it.Case.Seconds > 0 {
+			seconds += max(running-slowCase-2*it.Case.Seconds, 0)
+		}
 	}
 	return seconds
 }

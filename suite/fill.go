@@ -72,7 +72,7 @@ func (p *plan) goal(s slot) (seconds float64, final bool) {
 	}
 	least := chunkWorth * s.w.start.Seconds
 	guess, unproved := shareGuess, shareUnproved
-	if p.q.opts.divisible() {
+	if p.q.opts.Divisible && p.q.opts.Together == "" {
 		guess, unproved = shareDivisible, shareDivisible
 	}
 	share := shareSure*p.sure + guess*(1-p.sure)

@@ -29,6 +29,7 @@ type model struct {
 	maxSecs    float64        // gives up after
 	files      int            // of the suite, for what begins while it is collected
 	part       bool           // of which nobody runs anything before
+	busy       int            // slots that the last run kept busy
 	ahead      float64        // seconds before now 0 when that began
 	collection float64        // what the queue is told of that
 	// mood says which of more cases a chunk takes on, and whether its answer is lost; nil for all
@@ -208,7 +209,7 @@ func (m *model) open() {
 			slots = append(slots, w)
 		}
 	}
-	for i, s := range suite.Openings(len(slots), m.files, 0, m.part) {
+	for i, s := range suite.Openings(len(slots), m.files, m.busy, m.part) {
 		w := slots[i]
 		r := &running{Chunk: *m.q.Opened(w.ID, s, m.clock()), at: w, begun: true, src: suite.Source{Task: labmesh.TaskID(fmt.Sprint("o", i)), Attempt: 1, Worker: w.ID}}
 		if r.opened = true; s.Parts > 1 {

@@ -2,6 +2,7 @@ package suite
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -102,6 +103,9 @@ func (q *Queue) meet(id labmesh.WorkerID) *worker {
 
 // guess makes the estimates of what waits again, where something has come that they rest on.
 func (q *Queue) guess(now time.Time) {
+	if overdue := math.Floor(q.out.overdue(now)); overdue != q.times.Lag.Overdue {
+		q.times.Lag.Overdue, q.backlog.stale = overdue, true
+	}
 	if q.backlog.stale {
 		q.times.Renew(q.out.running(q.start.Seconds, now))
 		q.backlog.guess(q.times, q.start.Seconds)
@@ -307,8 +311,7 @@ func (q *Queue) Released(id ChunkID, cases []string, err error, now time.Time) {
 	default:
 		c.keeps = now.Add(keepsBriefly)
 	}
-	given := setOf(cases)
-	back := c.giveBack(func(it *item) bool { return given[it.Case.ID] })
+	back := q.backlog.takeBack(c, setOf(cases))
 	c.lingers = c.lingers || c.blind && len(back) > 0
 	q.backlog.wait(back...)
 }
@@ -387,7 +390,7 @@ func (q *Queue) Ended(id ChunkID, src Source, end End, now time.Time) {
 	if lost := end.Started && !end.OK && end.Cause != labmesh.CauseExit; c.Try > 1 {
 		q.backlog.narrow(c, lost)
 	} else {
-		q.backlog.rewind(c, &q.verdicts, lost)
+		q.backlog.rewind(c, &q.verdicts, lost || c.unheard)
 	}
 }
 

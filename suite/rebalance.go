@@ -51,9 +51,6 @@ const (
 	passWorth = 2.0
 )
 
-// divisible reports whether chunks under way give cases back.
-func (o *Options) divisible() bool { return o.Divisible && o.Together == "" }
-
 // rebalance decides which chunks that are out are to end, to give back cases, or to run some next.
 type rebalance struct {
 	q    *Queue
@@ -202,7 +199,7 @@ func (r rebalance) leave(from, to *slot, slots []slot) (o Order, ok bool) {
 		}
 		return Order{Withdraw: c.ID, Why: "another worker is free"}, true
 	}
-	if !r.q.opts.divisible() || c.Try > 1 || c.adding != nil || c.keeps.After(r.now) || len(c.left) < spareLeast || c.fresh(to, r.now) {
+	if !r.q.opts.Divisible || c.Try > 1 || c.adding != nil || c.keeps.After(r.now) || len(c.left) < spareLeast || c.fresh(to, r.now) {
 		return o, false
 	}
 	var items []*item

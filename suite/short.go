@@ -84,7 +84,9 @@ type parting struct {
 }
 
 // whole reports whether a file is to stay in one interpreter.
-func (p *parting) whole(f *file) bool { return f.items[0].Case.Chained || p.short(f) }
+func (p *parting) whole(f *file) bool {
+	return p.q.opts.Together != "" || f.items[0].Case.Chained || p.short(f)
+}
 
 // short reports whether too little is gained by parting a file. It goes by what was seen, not by guesses:
 // a file that proves long while it runs can be parted then.
@@ -118,6 +120,9 @@ func (p *parting) short(f *file) bool {
 
 // took is how many seconds at speed 1 a case took, or has been running for.
 func (p *parting) took(it *item) (seconds float64, known bool) {
+	if it.Case.Seconds > 0 {
+		return it.Case.Seconds + it.file.over(), true // that other files are slower is no reason to part this one
+	}
 	if e := it.estimate(p.q.times); e.From == estimate.Own {
 		return e.Seconds, true
 	}
@@ -159,6 +164,9 @@ func (p *parting) take(s slot, items []*item) []*item {
 
 // leave rounds the cases that a chunk is to leave to a slot: of a file that stays whole it leaves all or none, whichever is closer in time.
 func (p *parting) leave(c *chunk, items []*item, to *slot) (whole []*item) {
+	if p.q.opts.Together != "" {
+		return p.q.backlog.leave(c, items, to)
+	}
 	for _, some := range byFile(items) {
 		of := some[0].file
 		if !p.whole(of) {

@@ -22,7 +22,10 @@ func (t *timing) learn(it *item, c *chunk, predicted float64, tc *labmesh.TestCa
 		seconds += w.start.Seconds * w.Speed() // of the interpreter that goes on
 	}
 	it.file.took(it.Case.Seconds, seconds)
-	if it.Case.Seconds <= 0 {
+	lagged := t.times.Lag.Over() > 0
+	if it.Case.Seconds > 0 {
+		t.times.Lag.Took(it.Case.File, it.Case.Seconds, seconds)
+	} else {
 		t.times.Took(it.Case.work(), seconds)
 	}
 	if it.sure && tc.Verdict == labmesh.TestPassed {
@@ -31,5 +34,5 @@ func (t *timing) learn(it *item, c *chunk, predicted float64, tc *labmesh.TestCa
 	if it.gauge && tc.Verdict == labmesh.TestPassed {
 		w.Ran(cmp.Or(it.Case.Seconds, predicted), tc.Seconds) // without the drift of its file, which may be that of the worker
 	}
-	return it.Case.Seconds <= 0 || it.file.late()
+	return it.Case.Seconds <= 0 || it.file.late() || lagged || t.times.Lag.Over() > 0
 }

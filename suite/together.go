@@ -2,6 +2,7 @@ package suite
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 )
@@ -50,7 +51,7 @@ func (p *plan) endsSoonerOnward(s slot, g *group) bool {
 // it gets its share at once, the longest groups first. Else, or where a fresh interpreter could not have what it passes over, it gets the next ones.
 func (p *plan) wholeOnward(s slot) (items []*item) {
 	order := slices.DeleteFunc(p.q.backlog.by(s.w, (*group).total), func(g *group) bool { return g.first() <= s.last.reach() || g.unsteady() })
-	goal, planned := p.rest(), p.sure >= sureLeast && !slices.ContainsFunc(order, (*group).large)
+	goal, planned := evenEnd(p.slots[:p.pieces], p.waits)-s.begins(), p.sure >= sureLeast && !slices.ContainsFunc(order, (*group).large)
 	if !planned {
 		goal, _ = p.goal(s)
 		first := make(map[*group]int, len(order))
@@ -68,6 +69,38 @@ func (p *plan) wholeOnward(s slot) (items []*item) {
 		}
 	}
 	return items
+}
+
+// evenEnd is in how many seconds some slots end together that share out so many seconds at speed 1. One that begins later gets nothing.
+func evenEnd(slots []slot, work float64) float64 {
+	end, speed := math.Inf(1), 0.0
+	for _, s := range slices.SortedFunc(slices.Values(slots), func(a, b slot) int { return cmp.Compare(a.begins(), b.begins()) }) {
+		if s.begins() < end {
+			work, speed = work+s.begins()*s.w.Speed(), speed+s.w.Speed()
+			end = work / speed
+		}
+	}
+	return end
+}
+
+// leave rounds the cases that a chunk is to leave to a slot to whole groups that it has not begun. One of several files stays: a chunk gives back
+// each file by itself, and may have come to the first.
+func (b *backlog) leave(c *chunk, items []*item, to *slot) (whole []*item) {
+	asked, at := map[int]float64{}, c.next()
+	for _, it := range items {
+		asked[it.group] += c.left[it]
+	}
+	for _, group := range slices.Sorted(maps.Keys(asked)) {
+		all := b.groups[group].all
+		stays := func(it *item) bool {
+			_, left := c.left[it]
+			return !left || it == at || it.number <= to.after() || it.Case.File != all[0].Case.File || it.unsteady() || to.w.cannot(it)
+		}
+		if 2*asked[group] > c.takes(all) && !slices.ContainsFunc(all, stays) {
+			whole = append(whole, all...)
+		}
+	}
+	return whole
 }
 
 // first is the place in the suite of the first case that waits.

@@ -53,7 +53,7 @@ func (it *item) again() []*item {
 func (it *item) estimate(times *estimate.Times) estimate.Estimate {
 	switch {
 	case it.Case.Seconds > 0:
-		return estimate.Estimate{Seconds: it.Case.Seconds + it.file.over(), From: estimate.Own}
+		return estimate.Estimate{Seconds: it.Case.Seconds + max(it.file.over(), times.Lag.Over()), From: estimate.Own}
 	case len(it.Runs) == 0:
 		return it.file.ofNew(times.OfGroup(it.Case.File))
 	}
