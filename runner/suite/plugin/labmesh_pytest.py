@@ -512,8 +512,10 @@ def hooks(pytest, plugin, typed, seat, needs, cover, machine):
 
         @pytest.hookimpl(hookwrapper=True)
         def pytest_collection_modifyitems(self, session, config):
-            yield
-            config.labmesh_session = session
+            if (yield).excinfo and plugin.want is None:  # as for a -k that is no expression: the suite is wrong, not each test
+                del session.items[:]
+            else:
+                config.labmesh_session = session
 
         @pytest.hookimpl(hookwrapper=True, tryfirst=True)
         def pytest_collection_finish(self, session: "Session") -> "Iterator[None]":
