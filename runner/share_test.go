@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/must"
 	"github.com/labmesh/labmesh/runner/suite"
 	mesh "github.com/labmesh/labmesh/suite"
 	"github.com/labmesh/labmesh/worker"
@@ -90,5 +91,38 @@ func TestAShareTakesPatternsForItsQuarantine(t *testing.T) {
 	c := runChunk(t, tree, suite.Config{Framework: suite.Pytest, Share: &suite.Share{Parts: 1}, Quarantine: []string{labmesh.QuarantinePattern + "*_net", "*_sum"}})
 	if len(c.cases) != 2 || !c.cases["test_a.py::test_net"].Quarantined || c.cases["test_a.py::test_sum"].Quarantined {
 		t.Errorf("%+v", c.cases)
+	}
+}
+
+// TestAShareTellsWhyItsCollectionBrokeOff: the suite is wrong then, and not each of its tests.
+func TestAShareTellsWhyItsCollectionBrokeOff(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	for reason, c := range map[string]struct {
+		conftest string
+		args     []string
+	}{
+		"nowhere":          {conftest: "import nowhere\n"},
+		"no server":        {conftest: "def pytest_configure(): raise OSError('no server')\n"},
+		"no device":        {conftest: "def pytest_collection_modifyitems(): raise OSError('no device')\n"},
+		"--nope":           {args: []string{"--nope"}},
+		"Wrong expression": {args: []string{"-k", "a and"}},
+	} {
+		t.Run(reason, func(t *testing.T) {
+			t.Parallel()
+			b, tree := newBed(t), map[string]string{"conftest.py": c.conftest, "test_a.py": "def test_a(): pass\n"}
+			a := b.attempt(t, tree, suite.Config{Suite: "s", Framework: suite.Pytest, Share: &suite.Share{Parts: 1}, Args: c.args})
+			var told []collected
+			a.Collects = func(read worker.Collected) { told = collectedIn(t, must.Get(read())(t)) }
+			if ran := b.run(t, a).cases; len(ran) > 0 {
+				t.Errorf("verdicts: %+v", ran)
+			}
+			alone := b.run(t, b.attempt(t, tree, suite.Config{Framework: suite.Pytest, Collect: true, Args: c.args})).collected
+			for _, list := range [][]collected{told, alone} {
+				if len(list) != 1 || list[0].ID != "" || !strings.Contains(list[0].Error, reason) {
+					t.Errorf("it tells of %+v", list)
+				}
+			}
+		})
 	}
 }

@@ -20,6 +20,11 @@ type List struct {
 	Unrun    []string // some ids of what pytest would run, and unittest does not
 }
 
+// BrokeOff reports whether the collection has failed as a whole, as at a conftest.py that cannot be imported.
+func (l *List) BrokeOff() bool {
+	return len(l.Cases) == 0 && slices.ContainsFunc(l.Errors, func(e CollectError) bool { return e.File == "" })
+}
+
 // listers is a set of workers whose lists are known. Each has a bit.
 type listers uint64
 

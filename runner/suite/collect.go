@@ -122,6 +122,21 @@ func (s *session) list() worker.Collected {
 	}
 }
 
+// tellBroken gives whoever asks for the list of the suite the reason why there is none. Else a task that only collects would import it all
+// again to say that, as it does for one who asks too late.
+func (c *pyChunk) tellBroken(s *session, exit process.Exit) {
+	if s.plan.Share == nil || c.a.Collects == nil || s.found.listed || len(s.found.items) > 0 || s.found.importing != "" {
+		return
+	}
+	why := s.collectionEnded(exit)
+	if why == nil {
+		return
+	}
+	var b bytes.Buffer
+	err := encodeCollected(&b, c.a.Secrets, slices.Concat(s.found.selfSkipped(c.chunk), s.found.errors(c.chunk), []collected{*why}), s.found.has())
+	c.a.Collects(func() ([]byte, error) { return b.Bytes(), err })
+}
+
 // readListed reads the ids of the whole suite, as the interpreter of a share has left them.
 func (c *pyChunk) readListed() (ids []string, err error) {
 	f, err := c.a.OpenShared(c.file(listedName), os.O_RDONLY)

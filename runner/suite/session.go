@@ -419,6 +419,9 @@ func (s *session) conclude(exit process.Exit, err error) (more bool) {
 	for _, id := range s.c.leave(s.found.missing, s.plan.Places) {
 		s.explainMissing(id)
 	}
+	if err == nil && exit.Signal == 0 && !exit.OOM { // else another try may end otherwise
+		s.c.tellBroken(s, exit)
+	}
 	died := exit.Code != 0 || exit.Signal != 0
 	switch {
 	case s.c.halted:
@@ -431,7 +434,7 @@ func (s *session) conclude(exit process.Exit, err error) (more bool) {
 		}
 		return true
 	case s.plan.Share != nil && !s.found.listed && s.c.conf.Suite != "" && exit.Code == badUsage:
-		return false // its collection broke off, and a task that only collects will say why: another worker may do better
+		return false // its collection broke off: another worker may do better
 	case s.ended > 0:
 		explained := exit.Code == testsFailed && (s.c.badCases() > s.bad || len(s.found.broken) > 0)
 		if died && !explained {

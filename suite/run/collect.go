@@ -68,6 +68,7 @@ type collector struct {
 
 	asked    *opening           // which cases there are
 	tells    chan *told         // it
+	broken   *told              // why an opening has no cases; it counts when no other has any
 	missed   []api.Event        // that came of openings while the cases were collected
 	home     labmesh.WorkerID   // that has collected them
 	collects labmesh.TaskID     // by which task that did nothing else, if any
@@ -129,6 +130,9 @@ func (c *collector) collectBy(ctx context.Context, id labmesh.TaskID) (*told, er
 		return t.Status.Final(), c.collectEnded(t)
 	}
 	for {
+		if !submitted && c.silent() && c.broken != nil {
+			return c.believe(c.broken), nil
+		}
 		if !submitted && (alone == nil && !c.collecting() || c.silent()) {
 			if err := c.link.submitCollection(id, c.fleet.collector(), true); err != nil {
 				return nil, err
@@ -154,10 +158,7 @@ func (c *collector) collectBy(ctx context.Context, id labmesh.TaskID) (*told, er
 		case <-alone:
 			alone = nil
 		case t := <-c.tells:
-			if t.err != nil {
-				if t.by != nil {
-					t.by.mute = true
-				}
+			if c.doubts(t) {
 				continue
 			}
 			if t.by == nil {
@@ -168,9 +169,7 @@ func (c *collector) collectBy(ctx context.Context, id labmesh.TaskID) (*told, er
 			if submitted {
 				c.link.cancel(id, "the tests are known")
 			}
-			c.took = time.Since(t.by.begun)
-			c.overhead, t.By = overhead(c.took), t.by.worker
-			return t, nil
+			return c.believe(t), nil
 		case ev := <-c.link.events:
 			if ev.Task != nil && ev.Task.ID == id && ev.Type == labmesh.TaskStarted {
 				begun = time.Now()

@@ -1,7 +1,10 @@
 package run_test
 
 import (
+	"context"
 	"fmt"
+	"io"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -137,5 +140,63 @@ func TestNoInterpreterIdlesBesideSlotsThatHaveNone(t *testing.T) {
 			}
 		}
 		t.Run(fmt.Sprint(c), func(t *testing.T) { synctest.Test(t, test) })
+	}
+}
+
+const brokenOff = `{"error":"pytest could not collect"}` + "\n"
+
+// breaking is a mesh on which some openings say that their collection broke off, when their imports are over.
+type breaking struct {
+	*fakeMesh
+	openings string // their numbers
+}
+
+func (m breaking) Collected(ctx context.Context, id labmesh.TaskID) (io.ReadCloser, error) {
+	if _, n, opening := strings.Cut(string(id), "-open-"); !opening || !strings.Contains(m.openings, n) {
+		return m.fakeMesh.Collected(ctx, id)
+	}
+	for ; ; time.Sleep(10 * time.Millisecond) {
+		m.mu.Lock()
+		over := m.tasks[id].next > 0
+		m.mu.Unlock()
+		if over {
+			return io.NopCloser(strings.NewReader(brokenOff)), nil
+		}
+	}
+}
+
+// TestWhyACollectionBrokeOffIsKnownAfterOneImport, but one opening alone is not believed: it may have met the other, as at a lock.
+func TestWhyACollectionBrokeOffIsKnownAfterOneImport(t *testing.T) {
+	t.Parallel()
+	const imports = 10 * time.Second
+	for name, c := range map[string]struct {
+		workers  []labmesh.WorkerID
+		files    int
+		openings string
+		errors   int
+	}{
+		"one worker":                    {[]labmesh.WorkerID{"w1"}, 100, "12", 1},
+		"two workers":                   {[]labmesh.WorkerID{"w1", "w2"}, 1, "1234", 1},
+		"the first of two openings":     {[]labmesh.WorkerID{"w1"}, 100, "1", 0},
+		"an opening of a second worker": {[]labmesh.WorkerID{"w1", "w2"}, 1, "2", 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				m := newFake(c.workers...)
+				m.cores, m.machines, m.collected = 2, map[labmesh.WorkerID]fakeMachine{}, brokenOff
+				for _, w := range c.workers {
+					m.busy[w], m.machines[w] = make(chan struct{}, 2), fakeMachine{imports: imports}
+				}
+				if c.errors == 0 {
+					m.collected = line("test_a.py::test_it", "")
+				}
+				cfg := config(m)
+				cfg.Mesh, cfg.TestFiles = breaking{m, c.openings}, c.files
+				rep := within(t, m, cfg)
+				if len(rep.Errors) != c.errors || rep.Counts.Passed != 1-c.errors || c.errors > 0 && rep.Took > imports+time.Second {
+					t.Errorf("after %s: %+v, %+v", rep.Took, rep.Errors, rep.Counts)
+				}
+			})
+		})
 	}
 }

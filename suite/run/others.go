@@ -34,8 +34,10 @@ type others struct {
 	lists []suite.List                        // that are known, from the first on
 	brief []labmesh.WorkerID                  // whose opening ended before anybody had collected the suite
 	news  chan listed
-	heard time.Time // when the last list came
-	done  time.Time // when nothing else was left to do
+	known chan struct{} // closed when there is a first list
+	broke bool          // its collection did, as a whole; to be read after that
+	heard time.Time     // when the last list came
+	done  time.Time     // when nothing else was left to do
 }
 
 // listed is what a worker has collected.
@@ -89,7 +91,7 @@ func (o *others) hear(by labmesh.WorkerID, opening, id labmesh.TaskID) {
 	begins := func() { tell(listed{begun: true}) }
 	if opening != "" && o.link.awaitStart(opening) {
 		begins()
-		if list, err := o.link.listOf(opening); err == nil {
+		if list, err := o.link.listOf(opening); err == nil && (!list.BrokeOff() || o.firstBrokeOff()) {
 			tell(listed{List: list})
 			return
 		}
@@ -102,6 +104,23 @@ func (o *others) hear(by labmesh.WorkerID, opening, id labmesh.TaskID) {
 		l.List, l.err = o.link.awaitList(id, begins)
 	}
 	tell(l)
+}
+
+// firstBrokeOff waits for the first list. Where that is whole, an opening that broke off may only have met another on its machine.
+func (o *others) firstBrokeOff() bool {
+	select {
+	case <-o.known:
+		return o.broke
+	case <-o.link.work.Done():
+		return true
+	}
+}
+
+// begin keeps the first list.
+func (o *others) begin(first suite.List) {
+	o.add(first)
+	o.broke = first.BrokeOff()
+	close(o.known)
 }
 
 // take takes in news, and reports whether there is one more list.

@@ -87,7 +87,7 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 		})
 	}
 	f := &fleet{link: l, fitted: l.began, fits: map[labmesh.WorkerID]fit{}, heard: map[labmesh.WorkerID]int{}, able: map[labmesh.WorkerID]bool{}, single: single{}}
-	o := &others{link: l, fleet: f, news: make(chan listed, askedMost), asked: map[labmesh.WorkerID]labmesh.TaskID{}, begun: map[labmesh.WorkerID]bool{}}
+	o := &others{link: l, fleet: f, news: make(chan listed, askedMost), known: make(chan struct{}), asked: map[labmesh.WorkerID]labmesh.TaskID{}, begun: map[labmesh.WorkerID]bool{}}
 	r := &runner{
 		cfg: &cfg, link: l, fleet: f, others: o, collector: &collector{opener: opener{link: l, earlier: &earlierRuns{link: l}, fleet: f, others: o}, tells: make(chan *told)},
 		chunks: map[labmesh.TaskID]*task{}, byID: map[suite.ChunkID]*task{}, agreed: make(chan agreed), shares: map[labmesh.WorkerID]Share{}, told: map[string]bool{},
@@ -130,7 +130,7 @@ func (r *runner) all(ctx context.Context) error {
 	first, err := r.collector.collect(ctx)
 	if err == nil && ctx.Err() == nil {
 		r.fleet.look()
-		r.others.add(first)
+		r.others.begin(first)
 		r.others.ask(first.By, r.collector.openings())
 		r.collector.gather(ctx)
 	}

@@ -39,6 +39,27 @@ func (c *collector) ask() {
 	})
 }
 
+// doubts reports whether another is to be asked. An opening whose collection broke off may have met a second one on its machine, as at a lock.
+func (c *collector) doubts(t *told) bool {
+	if t.by == nil {
+		return t.err != nil
+	}
+	if t.err == nil && !t.BrokeOff() {
+		return false
+	}
+	if t.by.mute = true; t.err == nil {
+		c.broken = t
+	}
+	return true
+}
+
+// believe takes what an opening has told for the suite.
+func (c *collector) believe(t *told) *told {
+	c.took = time.Since(t.by.begun)
+	c.overhead, t.By = overhead(c.took), t.by.worker
+	return t
+}
+
 // behind says that events may be missing, of the openings and of workers.
 func (c *collector) behind() {
 	c.fleet.forgetAll()
@@ -64,7 +85,8 @@ func (c *collector) keep(ev api.Event) {
 	case labmesh.TaskStarted:
 		o.begun = time.Now()
 	case labmesh.TaskEnded:
-		o.mute, c.others.brief = true, append(c.others.brief, o.worker)
+		answers := o == c.asked && ev.Task.Status == labmesh.Completed // word of its end may overtake that
+		o.mute, c.others.brief = o.mute || !answers, append(c.others.brief, o.worker)
 		c.fleet.unable(o.worker, labmesh.Cause(ev.Task.Cause), string(ev.Task.Error))
 	}
 }
