@@ -7,6 +7,7 @@ import (
 
 const (
 	speedLeast, speedMost = 0.05, 20
+	changedBy             = 20
 	// faith is by how many seconds of work the speed weighs that was known before.
 	faith = 2.0
 	// startsKept is how many starts tell what one takes as well as the first guess.
@@ -40,9 +41,10 @@ func (m *Machine) Speed() float64 {
 // Proved reports whether runs have shown the speed.
 func (m *Machine) Proved() bool { return m.Before > 0 || m.took >= faith }
 
-// Ran takes in how long work took here, and would on a machine of speed 1. What is slower than any machine says nothing of this one: the work has changed.
+// Ran takes in how long work took here, and would on a machine of speed 1. Work that is changedBy times as slow as was thought says nothing of
+// the machine.
 func (m *Machine) Ran(expected, took float64) {
-	if expected > 0 && took*speedLeast <= expected {
+	if expected > 0 && took*m.Speed() <= changedBy*expected {
 		m.expected += expected
 		m.took += max(took, least)
 	}

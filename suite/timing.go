@@ -23,10 +23,10 @@ func (t *timing) learn(it *item, c *chunk, predicted float64, tc *labmesh.TestCa
 	}
 	it.file.took(it.Case.Seconds, seconds)
 	lagged := t.times.Lag.Over() > 0
-	if it.Case.Seconds > 0 {
-		t.times.Lag.Took(it.Case.File, it.Case.Seconds, seconds)
-	} else {
+	if it.Case.Seconds <= 0 {
 		t.times.Took(it.Case.work(), seconds)
+	} else if c.starts == nil { // else a package would be split for what others took
+		t.times.Lag.Took(it.Case.File, it.Case.Seconds, seconds)
 	}
 	if it.sure && tc.Verdict == labmesh.TestPassed {
 		t.errors.Took(predicted, seconds)
