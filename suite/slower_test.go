@@ -2,6 +2,7 @@ package suite_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -89,8 +90,8 @@ func TestWhatStaysTogetherIsGivenBackWhole(t *testing.T) {
 	}{
 		"a class":                    {suite.Class, casesOf("A::a", "A::b", "A::c", "B::a", "B::b"), "f.py::B::a f.py::B::b f.py::"},
 		"no part of a file":          {suite.File, casesOf("A::a", "A::b", "A::c", "B::a", "B::b"), ""},
-		"no functions after a class": {suite.Class, casesOf("a", "A::b", "c", "d"), ""},
-		"no files of one group":      {suite.File, append(append(casesOf("a", "b"), inFile("g.py", 1, "a")...), inFile("h.py", 1, "a")...), ""},
+		"no functions after a class": {suite.Class, casesOf("a", "A::b", "A::c", "d", "e"), ""},
+		"no files of one group":      {suite.File, slices.Concat(casesOf("a", "b", "c"), inFile("g.py", 1, "a"), inFile("h.py", 1, "a")), ""},
 	} {
 		if _, o := stalledAtFirst(t, c.together, c.list); strings.Join(o.Cases, " ") != c.want {
 			t.Errorf("%s: %+v", name, o)
