@@ -72,6 +72,8 @@ func TestProgramsThatNeedOnePortTakeTurns(t *testing.T) {
 		inGo     = ".::Test1 passed\n.::Test2 failed\n.::Test3/a passed\n.::Test3 "
 		quiet    = "        got = []\n        threading.Thread(target=lambda: got.append(bind())).start()\n        while not got: time.sleep(0.01)\n"
 		looks    = "        if not socket.socket().connect_ex(('127.0.0.1', PORT)): print('Port PORT not free on 127.0.0.1.'); __import__('os')._exit(70)\n"
+		taken    = "if not socket.socket().connect_ex(('127.0.0.1', PORT)): "
+		locks    = "import fcntl, socket\n" + taken + "fcntl.flock(a := open('l', 'w'), fcntl.LOCK_EX); fcntl.flock(open('l'), fcntl.LOCK_EX | fcntl.LOCK_NB)\n"
 		child    = `import subprocess, sys; T.before = not subprocess.call([sys.executable, "-c", "import socket; socket.socket().bind(('127.0.0.1', PORT))"])`
 		command  = "#!/bin/sh\npython3 -c 'import socket; socket.socket().bind((\"127.0.0.1\", PORT))' && echo '<testsuite><testcase name=\"a\"/></testsuite>' >$1"
 	)
@@ -87,11 +89,16 @@ func TestProgramsThatNeedOnePortTakeTurns(t *testing.T) {
 		"another worker, in Go":         {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + "if bind() == nil { log.Fatal() } }", inGo + "passed\n"},
 		"it looks first, and ends":      {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", bindsInPython + looks, inPython + "passed\n"},
 		"memory":                        {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", bindsInPython + "        if not socket.socket().connect_ex(('127.0.0.1', PORT)): raise MemoryError\n", inPython + "passed\n"},
-		"memory, as a file is imported": {suite.Config{Framework: suite.Unittest, Cases: python}, "test_a.py", bindsInPython + "if not socket.socket().connect_ex(('127.0.0.1', PORT)): raise MemoryError\n", inPython + "passed\n"},
+		"memory, as a file is imported": {suite.Config{Framework: suite.Unittest, Cases: python}, "test_a.py", bindsInPython + taken + "raise MemoryError\n", inPython + "passed\n"},
 		"a share":                       {suite.Config{Framework: suite.Pytest, Share: &suite.Share{Parts: 1}}, "test_a.py", bindsInPython + "        bind().close()\n", inPython + "passed\n"},
 		"a thread that dies of it":      {suite.Config{Framework: suite.Unittest, Cases: python}, "test_a.py", bindsInPython + quiet, inPython + "passed\n"},
 		"a server that said so before":  {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", strings.Replace(bindsInPython, "T.before = True", child, 1), inPython + "passed\n"},
 		"as a file is imported":         {suite.Config{Framework: suite.Unittest, Cases: python}, "test_a.py", bindsInPython + "bind()\n", inPython + "passed\n"},
+		"a lock, as a file is imported": {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", bindsInPython + locks, inPython + "passed\n"},
+		"a lock, in a share":            {suite.Config{Framework: suite.Unittest, Share: &suite.Share{Parts: 1}}, "test_a.py", bindsInPython + locks, ""},
+		"a lock, in a conftest.py":      {suite.Config{Framework: suite.Pytest, Cases: python}, "conftest.py", locks, inPython + "passed\n"},
+		"a path, as a file is imported": {suite.Config{Framework: suite.Unittest, Cases: python}, "test_a.py", bindsInPython + taken + "raise FileExistsError(17, 'File exists', '/var/lib/app')\n", inPython + "passed\n"},
+		"a file that skips itself":      {suite.Config{Framework: suite.Unittest, Cases: python}, "test_a.py", bindsInPython + taken + "raise unittest.SkipTest('the camera is busy')\n", inPython + "passed\n"},
 		"an end that fails alone too":   {suite.Config{Framework: suite.Unittest, Cases: ids("test_a.py::T::test_1")}, "test_a.py", bindsInPython + "import atexit, os; atexit.register(lambda: (print('address in use'), os._exit(3)))\n", "test_a.py::T::test_1 passed\nunittest:: error\n"},
 		"a failure that is expected":    {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", strings.Replace(bindsInPython, "    def test_3", "    @__import__('pytest').mark.xfail\n    def test_3", 1) + "        " + child + "; assert T.before\n", inPython + "xpassed\n"},
 		"a port of its own":             {suite.Config{Framework: suite.Pytest, Cases: python}, "test_a.py", bindsInPython + "        s = bind()\n        bind()\n", inPython + "failed\n"},
@@ -115,7 +122,9 @@ func TestProgramsThatNeedOnePortTakeTurns(t *testing.T) {
 				other = newBed(t)
 			}
 			holder := other.attempt(t, map[string]string{"holds": fill(holdsPort)}, suite.Config{Suite: c.conf.Suite, Framework: suite.Command, Command: ids("{file} {junit}"), Files: ids("holds")})
-			a := b.attempt(t, map[string]string{"go.mod": goTree["go.mod"], c.file: fill(c.text)}, c.conf)
+			files := map[string]string{"go.mod": goTree["go.mod"], "test_a.py": fill(bindsInPython)}
+			files[c.file] = fill(c.text)
+			a := b.attempt(t, files, c.conf)
 			if name == "another suite" {
 				c.conf.Suite = rand.Text()
 				a = b.attempt(t, map[string]string{c.file: fill(c.text)}, c.conf)

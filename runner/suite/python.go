@@ -102,7 +102,9 @@ func (c *pyChunk) run(ctx context.Context) (o labmesh.Outcome, err error) {
 		}
 		s = newSession(c, left)
 		exit, err := c.interpret(ctx, n, c.planOf(n, left), s)
-		c.followPort("")
+		if c.followPort(""); !s.found.whole && ctx.Err() == nil {
+			c.failedToCollect(c.lastWords() + "\n" + ending(exit, nil))
+		}
 		c.turn.end()
 		if err != nil && !errors.Is(err, errTooMuch) {
 			return c.outcome(ctx), err

@@ -177,11 +177,7 @@ func (s *session) line(line []byte) {
 			s.c.a.Collects(s.list())
 		}
 	case kindError:
-		if inUse(e.Text) {
-			s.c.clash(forPort)
-		} else if s.c.turn.starved(e.Text) != "" {
-			s.c.clash(forMemory)
-		}
+		s.c.failedToCollect(e.Text)
 		why := cmp.Or(e.Text, "it could not be collected") // lists know an error by its text
 		if s.ahead == nil {
 			s.found.broke(e.ID, why)
@@ -189,7 +185,9 @@ func (s *session) line(line []byte) {
 			s.c.record(verdict{file: string(s.c.conf.Framework), verdict: labmesh.TestError, message: "amid the tests it could not collect " + e.ID + "\n" + why})
 		}
 	case kindSkipped:
-		s.found.skipped[e.ID] = e.Text
+		if s.found.skipped[e.ID] = e.Text; yields(e.Text) {
+			s.c.clash(forPort)
+		}
 	case kindMissing:
 		s.found.missing = append(s.found.missing, e.ID)
 	case kindImporting:

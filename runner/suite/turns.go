@@ -173,6 +173,13 @@ func (c *pyChunk) followPort(kind string) {
 	}
 }
 
+// failedToCollect takes in why a file, or the whole suite, could not be collected. Imports need what tests do.
+func (c *pyChunk) failedToCollect(message string) {
+	if c.turn.of != nil {
+		c.clash(c.turn.blames(message, &c.dir))
+	}
+}
+
 // givesWay reports whether the chunk ends in place of running an interpreter again. Whoever runs the suite must know that it has
 // cases left, and be able to hand all to others. A test that has failed would not run there, and its coverage would be missing.
 func (c *pyChunk) givesWay(s *session) bool {
