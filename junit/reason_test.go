@@ -71,6 +71,7 @@ func TestAReasonHasTheValuesThatStandBelowIt(t *testing.T) {
 		{"Rust", "thread 'a' panicked at a.rs:1:2:\nassertion `left == right` failed\n  left: 1\n right: 2\nnote: run with x", "a.rs:1:2: assertion `left == right` failed left: 1 right: 2"},
 		{"many values", "Expected equal:\n" + strings.Repeat("ü", 300), "Expected equal: " + strings.Repeat("ü", 200) + "…"},
 		{"CTest, whose tests may all begin alike", "Failed\nRunning main()", "Failed"},
+		{"go.mod", "go: errors parsing go.mod:\ngo.mod:3: unknown directive: requir\ngo could not list the packages: exit code 1", "go: errors parsing go.mod: go.mod:3: unknown directive: requir"},
 		{"no check", "x wrote no report; its last words:\ndone in 3 s", "x wrote no report"},
 	} {
 		if got := junit.Reason(c.text); got != c.want {
