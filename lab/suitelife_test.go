@@ -142,3 +142,23 @@ def test_it(name):
 		})
 	}
 }
+
+// TestALongSuiteLetsOthersHaveASlot: it would have both for four minutes.
+func TestALongSuiteLetsOthersHaveASlot(t *testing.T) {
+	t.Parallel()
+	pythonFor(t, "pytest")
+	n, gate := start(t, lab.Config{Nodes: 1, Slots: 2}).Nodes[0], filepath.Join(t.TempDir(), "gate")
+	dir := projectOf(t, map[string]string{"test_a.py": `import os, time, pytest
+for i in range(1000):
+    globals()['test_%d' % i] = lambda: None if os.path.exists(os.environ['GATE']) else time.sleep(.5)
+`})
+	id, _ := typedIn(t, n, dir, 0, "test", "--detach", "--env", "GATE="+gate, ".")
+	until(t, time.Minute, "two interpreters run tests", func() bool {
+		return len(must.Get(n.Client().Query(t.Context(), api.QueryRequest{SQL: "SELECT DISTINCT task_id FROM test_results"}))(t).Rows) > 1
+	})
+	typedIn(t, n, dir, 0, "run", "touch", gate)
+	page, _ := typedIn(t, n, dir, 0, "test", "--json", "--follow", strings.TrimSpace(id))
+	var rep suiteReport
+	must.Do(t, json.Unmarshal([]byte(page), &rep))
+	oneVerdict(t, n, rep, 1000)
+}

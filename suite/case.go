@@ -78,6 +78,8 @@ type Worker struct {
 	Slots int
 	// Taken is how many of the slots have tasks that are not of the suite.
 	Taken int
+	// Hoped says that none is free: one is counted on, since tasks come and go there.
+	Hoped bool
 	// Speed is how fast it was in earlier runs, 1 being the middle; 0 when nobody knows.
 	Speed float64
 	// Gauged is how fast its machine was when it was measured, against a reference; 0 when it was not.

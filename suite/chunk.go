@@ -35,6 +35,7 @@ type chunk struct {
 type asking struct {
 	asked   time.Time // when it was, while that is open
 	keeps   time.Time // it is not asked before
+	lent    bool      // it is to end early, for somebody who waits for a slot
 	adding  []*item   // cases that it was asked to run, until it answers
 	unheard bool      // it may not have all cases that it is thought to, as when an answer was lost
 }

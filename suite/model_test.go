@@ -222,8 +222,10 @@ func (m *model) open() {
 	}
 }
 
-func (m *model) ask() {
-	for _, o := range m.q.Next(m.clock()) {
+func (m *model) ask() { m.obey(m.q.Next(m.clock())) }
+
+func (m *model) obey(orders []suite.Order) {
+	for _, o := range orders {
 		if o.Watch != 0 {
 			m.watch(m.chunks[o.Watch], o.Cases, m.now+labmesh.WaitsWithin.Seconds())
 			continue

@@ -100,9 +100,10 @@ func (r rebalance) recall() (orders []Order) {
 	return orders
 }
 
-// relievedBy reports whether another worker could do the work of a chunk, or some of it.
+// relievedBy reports whether another worker could do the work of a chunk, or some of it. Where that has no better hope
+// of a slot, the chunk would only lose its place in the queue.
 func (c *chunk) relievedBy(w *worker) bool {
-	return len(c.items) == 0 || w != c.worker && slices.ContainsFunc(c.items, w.can)
+	return len(c.items) == 0 || w != c.worker && (!w.hoped || !c.worker.hoped) && slices.ContainsFunc(c.items, w.can)
 }
 
 // stuck reports whether a chunk that has not begun waits for tasks that are not of the suite.

@@ -21,6 +21,7 @@ type worker struct {
 	id    labmesh.WorkerID
 	slots int
 	taken int
+	hoped bool // its only slot that is not taken is not free either
 	asked bool // which cases it has, without an answer yet
 	machine
 	estimate.Machine

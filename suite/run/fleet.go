@@ -158,6 +158,7 @@ func (f *fleet) hope() {
 	for i, w := range f.usable {
 		if len(f.busy) == len(f.usable) && f.frees[w.ID] {
 			f.usable[i].Taken--
+			f.usable[i].Hoped = true
 		}
 	}
 }

@@ -174,6 +174,7 @@ func (r *runner) loop(ctx context.Context) error {
 	done := ctx.Done()
 	var leave <-chan time.Time
 	var fatal error
+	lender := &lender{Lender: suite.NewLender(r.queue), link: r.link, news: make(chan []suite.Waiter, 1)}
 	for {
 		r.obey()
 		r.show(false)
@@ -191,7 +192,12 @@ func (r *runner) loop(ctx context.Context) error {
 			r.catchUp(false)
 		case <-tick.C:
 			r.fleet.refresh()
+			lender.refresh()
 			r.catchUp(true)
+		case waiters := <-lender.news:
+			for _, o := range lender.take(waiters) {
+				r.divide(o)
+			}
 		case ws := <-r.fleet.news:
 			r.fleet.take(ws)
 			r.queue.SetWorkers(r.others.workers())

@@ -327,3 +327,20 @@ func TestOnAFullMeshTestsWaitWhereTasksComeAndGo(t *testing.T) {
 		each(t, m, within(t, m, w.config(m)), 6)
 	})
 }
+
+func TestOnAFullMeshTestsKeepTheirPlaceInTheQueue(t *testing.T) {
+	t.Parallel()
+	eachWay(t, func(t *testing.T, w way) {
+		t.Helper()
+		m, turns := newFake("w1", "w2"), fakeMachine{used: 1, running: []api.WorkerTask{{ID: "short"}}}
+		m.collected, m.machines = lines(1), map[labmesh.WorkerID]fakeMachine{"w1": turns, "w2": turns}
+		for _, slot := range m.busy {
+			slot <- struct{}{}
+			time.AfterFunc(12*time.Second, func() { <-slot })
+		}
+		rep := within(t, m, w.config(m))
+		if each(t, m, rep, 1); rep.Chunks > 2 {
+			t.Errorf("%d chunks", rep.Chunks)
+		}
+	})
+}
