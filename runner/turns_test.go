@@ -429,3 +429,84 @@ class T(unittest.TestCase):
 		t.Errorf("%+v %+v", other.cases, got.cases)
 	}
 }
+
+// TestWhoSkipsWhatAnotherInterpreterRunsRunsAgain: the suite has looked for a device as it was imported, and the other had it.
+func TestWhoSkipsWhatAnotherInterpreterRunsRunsAgain(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const (
+		looks = "import fcntl, os, time, unittest\ndevice = open('SHARED/device', 'a')\ntry: has = not fcntl.flock(device, fcntl.LOCK_EX | fcntl.LOCK_NB)\nexcept OSError: has = False\n"
+		tests = `class T(unittest.TestCase):
+    def test_0_holds(self):
+        open("SHARED/held", "w").close()
+        while not os.path.exists("SHARED/seen"): time.sleep(0.01)
+    @unittest.skipUnless(has, "no camera")
+    def test_a(self): assert 0
+`
+	)
+	for name, c := range map[string]struct {
+		framework suite.Framework
+		between   string
+		want      string
+	}{
+		"pytest":               {suite.Pytest, "", "failed"},
+		"unittest":             {suite.Unittest, "", "failed"},
+		"a whole file":         {suite.Pytest, "if not has: raise unittest.SkipTest('no camera')\n", "failed"},
+		"a failure is excused": {suite.Pytest, "unittest.skipUnless = lambda has, why: __import__('pytest').mark.xfail(not has, reason=why)\n", "failed"},
+		"where both skip it":   {suite.Pytest, "has = False\n", "skipped"},
+		"where it skips less":  {suite.Unittest, "has = not has\n", "failed"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b, shared, id := newBed(t), t.TempDir(), rand.Text()
+			files := map[string]string{"test_a.py": strings.ReplaceAll(looks+c.between+tests, "SHARED", shared)}
+			holder := b.attempt(t, files, suite.Config{Suite: id, Framework: c.framework, Paths: ids("test_a.py"), Share: &suite.Share{Parts: 1}})
+			a := b.attempt(t, files, suite.Config{Suite: id, Framework: c.framework, Cases: ids("test_a.py::T::test_a")})
+			held, ended := make(chan chunk), make(chan chunk, 1)
+			go func() { held <- b.run(t, holder) }()
+			until(t, func() bool { _, err := os.Stat(filepath.Join(shared, "held")); return err == nil })
+			go func() { ended <- b.run(t, a) }()
+			turns := func() bool { return strings.Contains(a.Output.Excerpt(output.Stderr).Text, "they take turns") }
+			until(t, func() bool { return len(ended) > 0 || turns() })
+			must.Do(t, os.WriteFile(filepath.Join(shared, "seen"), nil, 0o600))
+			<-held
+			if got := <-ended; got.verdicts() != "test_a.py::T::test_a "+c.want+"\n" || turns() == strings.HasPrefix(name, "where") {
+				t.Errorf("%s%s", got.verdicts(), a.Output.Excerpt(output.Stderr).Text)
+			}
+		})
+	}
+}
+
+// TestACollectionThatBrokeOffSaysNothingOfSkips, as when its chunk is cancelled.
+func TestACollectionThatBrokeOffSaysNothingOfSkips(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const tests = `import os, time, pytest
+def test_holds():
+    open("SHARED/held", "w").close()
+    while not os.path.exists("SHARED/seen"): time.sleep(0.01)
+    time.sleep(0.5)
+@pytest.mark.skip
+def test_a(): pass
+`
+	for file, text := range map[string]string{
+		"test_a.py":   tests + "assert not os.path.exists('SHARED/held')\n",
+		"conftest.py": "import os\ndef pytest_collection_modifyitems():\n    if os.path.exists('SHARED/held'): raise KeyboardInterrupt\n",
+	} {
+		t.Run(file, func(t *testing.T) {
+			t.Parallel()
+			b, shared := newBed(t), t.TempDir()
+			files := map[string]string{"test_a.py": strings.ReplaceAll(tests, "SHARED", shared)}
+			files[file] = strings.ReplaceAll(text, "SHARED", shared)
+			conf := suite.Config{Suite: rand.Text(), Framework: suite.Pytest, Paths: ids("test_a.py"), Share: &suite.Share{Parts: 1}}
+			holder, held := b.attempt(t, files, conf), make(chan chunk)
+			go func() { held <- b.run(t, holder) }()
+			until(t, func() bool { _, err := os.Stat(filepath.Join(shared, "held")); return err == nil })
+			b.run(t, b.attempt(t, files, conf))
+			must.Do(t, os.WriteFile(filepath.Join(shared, "seen"), nil, 0o600))
+			if got := <-held; got.verdicts() != "test_a.py::test_holds passed\ntest_a.py::test_a skipped\n" {
+				t.Errorf("%s%s", got.verdicts(), holder.Output.Excerpt(output.Stderr).Text)
+			}
+		})
+	}
+}

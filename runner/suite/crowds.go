@@ -26,6 +26,7 @@ type crowd struct {
 	running []*turn
 	single  bool          // one at a time
 	fewer   chan struct{} // closed when one has ended
+	skipped skipped       // by each that has told that of the whole suite; nil before one has
 
 	repository   string    // "" where it does not mind its kin
 	waits, asked time.Time // since when a program has waited for them, and when it last did

@@ -205,6 +205,8 @@ func (s *session) line(line []byte) {
 		s.found.lacks += e.Text
 	case kindCollected:
 		s.found.importing, s.found.whole, s.ahead = "", true, e.Ahead
+		s.c.turn.collected(skippedOf(&s.found, &s.plan), s.found.listed && len(s.found.broken) == 0) // else it has not seen all marks
+		s.c.compareSkips()
 	case kindStart:
 		s.running, s.down, s.since, s.from, s.told = e.ID, "", time.Time{}, s.seen, false
 	case kindAhead:
@@ -323,6 +325,7 @@ func (s *session) awaitOutput() {
 func (s *session) look(now time.Time) (kill bool) {
 	s.seen = s.c.printed()
 	s.c.turn.servers.watch(&s.c.turn.seat, now)
+	s.c.compareSkips()
 	if now.Sub(s.c.turn.refused) > nextPortWithin {
 		s.c.followPort("")
 	}

@@ -26,6 +26,7 @@ type turn struct {
 	seat    seat
 	servers servers
 	paths   paths
+	skips   skips // under the lock of Turns
 
 	began   time.Time
 	kills   int  // see [oomKills]; when it began
@@ -180,6 +181,13 @@ func (c *pyChunk) failedToCollect(message string) {
 	}
 }
 
+// compareSkips has an interpreter run again that skips tests which another runs.
+func (c *pyChunk) compareSkips() {
+	if c.turn.misled() {
+		c.clash(forSkips)
+	}
+}
+
 // givesWay reports whether the chunk ends in place of running an interpreter again. Whoever runs the suite must know that it has
 // cases left, and be able to hand all to others. A test that has failed would not run there, and its coverage would be missing.
 func (c *pyChunk) givesWay(s *session) bool {
@@ -192,6 +200,7 @@ const (
 	forPort   = "a port or a device was in use"
 	forMemory = "memory ran out"
 	forPath   = "%q was written to"
+	forSkips  = "one interpreter skipped tests that another did not"
 )
 
 // clash takes in that the program at hand lacked something, if why says so. Where others of its suite may have had that, it is to run again.

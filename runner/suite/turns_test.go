@@ -41,6 +41,8 @@ func TestFailuresSayInManyWaysThatAnotherHasADevice(t *testing.T) {
 		`E   duckdb.IOException: IO Error: Could not set lock on file "/data/a.db"`:                true,
 		"E   SessionNotCreatedException: user data directory is already in use":                    true,
 		"E   RuntimeError: Server is already active for display 99":                                true,
+		"Exit: another test run is in progress":                                                    true,
+		"E   RuntimeError: This event loop is already running":                                     false,
 		">   s.recv(1)\nE   BlockingIOError: [Errno 11] Resource unavailable":                      false,
 		"    # device or resource busy\nE   assert 1 == 2":                                         false,
 	} {

@@ -49,7 +49,8 @@ func yields(reason string) bool {
 
 // taken is how a test fails that wants a device, a lock, a display or the like that another has.
 var taken = regexp.MustCompile(`(?i)device or resource busy|device\S* (is|are|is/are) busy|lock \S+ could not be acquired|could not exclusively lock|` +
-	`unable to lock file|could not set lock on file|in use by container|user data directory is already in use|already active for display`)
+	`unable to lock file|could not set lock on file|in use by container|user data directory is already in use|already active for display|` +
+	`another (test run|instance|pytest)\b.{0,30}(running|in progress)`)
 
 // lacksTurn reports whether a test has failed for such a thing, and not for one in the directory that it has to itself.
 func lacksTurn(message, own string) bool {

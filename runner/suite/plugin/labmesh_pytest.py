@@ -530,9 +530,10 @@ def hooks(pytest, plugin, typed, seat, needs, cover, machine):
                 plugin.events.write("modules", modules=machine.built(plugin.helpers.here))
                 plugin.needs = needs.Needs(session.config)
                 plugin.needs.know(session.items)
-                for item in filter(machine.marked, session.items if plugin.want is None else ()):
+                wanted = [item for item in session.items if plugin.want is None or plugin.id_of(item) in plugin.want]
+                for item in filter(machine.marked, wanted):
                     plugin.events.write("marked", id=plugin.id_of(item))
-                for item in filter(machine.excused, session.items if plugin.want is None else ()):
+                for item in filter(machine.excused, wanted):
                     plugin.events.write("excused", id=plugin.id_of(item))
                 for files in needs.tied(session.items, plugin.id_of):
                     plugin.events.write("tied", more=sorted(files))

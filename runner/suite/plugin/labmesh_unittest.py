@@ -206,13 +206,17 @@ def main():
     sys.argv[:] = [os.path.basename(sys.executable) + " -m unittest", *plan.get("args", ())]  # as unittest leaves it
     share, every, tests = plan.get("share"), [], []
     claims = Claims(plan, events, lambda entry: entry.name)
+
+    def say_marked(entry: Entry) -> None:
+        if machine.decorated(entry.kind, getattr(entry.test(), "_testMethodName", "")):
+            events.write("marked", id=entry.name)
+
     listing = Listing()
     if plan.get("collect") or share:
         events.write("modules", modules=machine.modules(helpers.here))
         for entry in collect(plan, events, opts):
             every.append(entry)
-            if machine.decorated(entry.kind, getattr(entry.test(), "_testMethodName", "")):
-                events.write("marked", id=entry.name)
+            say_marked(entry)
             if not share or helpers.in_share(share, entry.name):
                 events.write("item", id=entry.name)
                 tests.append(entry)
@@ -223,6 +227,8 @@ def main():
             every[at].name = name
         want = set(plan["cases"])
         tests = [entry for entry in every if entry.name in want]
+        for entry in tests:
+            say_marked(entry)
     listing.stop()
     if share:
         claims.know(every)
