@@ -143,7 +143,7 @@ def test_it(name):
 	}
 }
 
-// TestALongSuiteLetsOthersHaveASlot: it would have both for four minutes.
+// TestALongSuiteLetsOthersHaveASlot, also those whom its key may not see. It would have both for four minutes.
 func TestALongSuiteLetsOthersHaveASlot(t *testing.T) {
 	t.Parallel()
 	pythonFor(t, "pytest")
@@ -152,7 +152,8 @@ func TestALongSuiteLetsOthersHaveASlot(t *testing.T) {
 for i in range(1000):
     globals()['test_%d' % i] = lambda: None if os.path.exists(os.environ['GATE']) else time.sleep(.5)
 `})
-	id, _ := typedIn(t, n, dir, 0, "test", "--detach", "--env", "GATE="+gate, ".")
+	key, _ := typedIn(t, n, dir, 0, "key", "create", "--role", "submitter", "--project", "other")
+	id, _ := typedIn(t, n, dir, 0, "test", "--api-key", strings.TrimSpace(key), "--detach", "--env", "GATE="+gate, ".")
 	until(t, time.Minute, "two interpreters run tests", func() bool {
 		return len(must.Get(n.Client().Query(t.Context(), api.QueryRequest{SQL: "SELECT DISTINCT task_id FROM test_results"}))(t).Rows) > 1
 	})

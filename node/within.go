@@ -79,7 +79,7 @@ func (r *replicaNode) suites() *suites.Runner {
 			done()
 			return nil, nil, err
 		}
-		return suiteMesh{c, r.service}, done, nil
+		return suiteMesh{c, r.service, t.Project}, done, nil
 	}}
 }
 
@@ -101,6 +101,15 @@ func (r *replicaNode) submitter(t *labmesh.Task) (httpapi.Caller, error) {
 type suiteMesh struct {
 	*client.Client
 	service *service.Service
+	project string
+}
+
+// Why also tells of the tasks of other projects, which a submitter may not see: a suite makes way for them, and shows nothing of that.
+func (m suiteMesh) Why(ctx context.Context, id labmesh.TaskID) (api.Why, error) {
+	if t, err := m.service.Task(ctx, id); err == nil && t.Project != m.project {
+		return m.service.Why(ctx, id)
+	}
+	return m.Client.Why(ctx, id)
 }
 
 // Query asks what is known of the suite's tests. The questions are the node's own: also those may have them answered who
