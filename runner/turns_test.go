@@ -435,7 +435,7 @@ func TestWhoSkipsWhatAnotherInterpreterRunsRunsAgain(t *testing.T) {
 	t.Parallel()
 	needPytest(t)
 	const (
-		looks = "import fcntl, os, time, unittest\ndevice = open('SHARED/device', 'a')\ntry: has = not fcntl.flock(device, fcntl.LOCK_EX | fcntl.LOCK_NB)\nexcept OSError: has = False\n"
+		looks = "import ctypes, os, time, unittest\ndevice = open('SHARED/device', 'a')\nhas = not ctypes.CDLL(None).flock(device.fileno(), 6)\n" // as a library in C does
 		tests = `class T(unittest.TestCase):
     def test_0_holds(self):
         open("SHARED/held", "w").close()

@@ -26,6 +26,7 @@ type crowd struct {
 	running []*turn
 	single  bool          // one at a time
 	fewer   chan struct{} // closed when one has ended
+	wanted  time.Time     // when one last asked for its turn
 	skipped skipped       // by each that has told that of the whole suite; nil before one has
 
 	repository   string    // "" where it does not mind its kin
@@ -48,9 +49,10 @@ func (ts *Turns) enter(suite, repository string, t *turn, now time.Time) (wait <
 		ts.crowds[suite] = c
 	}
 	if c.single && (len(c.running) > 0 || c.defers(ts.kin(c), now)) {
+		c.wanted = now
 		return c.fewer
 	}
-	t.of, t.crowd, c.running, c.asked = ts, c, append(c.running, t), time.Time{}
+	t.of, t.crowd, c.running, c.asked, c.wanted = ts, c, append(c.running, t), time.Time{}, time.Time{}
 	for _, other := range append(ts.kin(c), c) {
 		for _, one := range other.running {
 			one.met(one != t)

@@ -100,6 +100,9 @@ func (d *divider) take(g change) {
 func (d *divider) look() {
 	if d.s != nil && d.s.waits() {
 		d.s.c.work.after.Store(d.s.running)
+		if d.open == nil && d.s.c.turn.awaited() {
+			d.dismiss(upNext{Over: true})
+		}
 	}
 	switch {
 	case d.open == nil:
@@ -130,7 +133,13 @@ func (d *divider) answer() {
 
 // windUp has the interpreter end after the test at hand. It is called until that is done.
 func (d *divider) windUp() {
-	if d.none(); d.s == nil || d.over {
+	d.none()
+	d.dismiss(upNext{Over: true, Now: true})
+}
+
+// dismiss tells the interpreter once that it is over, unless that has the lock just now.
+func (d *divider) dismiss(how upNext) {
+	if d.s == nil || d.over {
 		return
 	}
 	c := d.s.c
@@ -140,7 +149,7 @@ func (d *divider) windUp() {
 	}
 	defer f.Close()
 	if d.over, _ = lock(f); d.over {
-		c.work.dismiss(f, upNext{Over: true, Now: true})
+		c.work.dismiss(f, how)
 	}
 }
 

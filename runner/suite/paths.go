@@ -31,6 +31,7 @@ type paths struct {
 	written map[use]string
 	read    []string
 	shared  string // the first to which another of its suite has written
+	refused string // a lock that it has asked for, and not got so far
 	waits   int
 	looked  time.Time
 	tidies  time.Time // until when it may go on after it has clashed

@@ -67,6 +67,7 @@ const (
 	kindReached     = "reached"     // it has connected to a port of this machine that it never had
 	kindWrites      = "writes"      // to a fixed path
 	kindReads       = "reads"       // a file there, or names it to a program
+	kindRefused     = "refused"     // a lock there; without a text, it has got what it asked for
 	kindInUse       = "in use"      // a test has printed so, and the framework keeps that to itself
 	kindDone        = "done"
 	kindExiting     = "exiting" // its exit handlers begin
@@ -157,6 +158,7 @@ func (s *session) line(line []byte) {
 	if json.Unmarshal(line, &e) != nil {
 		return // not ours
 	}
+	s.c.followLock(e.Kind)
 	if s.c.followPort(e.Kind); s.c.turn.clashed {
 		return // it does not count
 	}
@@ -236,6 +238,8 @@ func (s *session) line(line []byte) {
 		s.c.turn.paths.writes(&s.c.turn.seat, e.Text)
 	case kindReads:
 		s.c.turn.paths.reads(&s.c.turn.seat, e.Text)
+	case kindRefused:
+		s.c.turn.paths.refused = e.Text
 	case kindInUse:
 		s.c.turn.said = true
 	case kindStopped:

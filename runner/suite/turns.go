@@ -98,6 +98,16 @@ func (t *turn) single() bool {
 	return t.crowd.single || t.seat.awaited()
 }
 
+// awaited reports whether another program of its suite waits for its end.
+func (t *turn) awaited() bool {
+	if t.of == nil {
+		return false
+	}
+	t.of.mu.Lock()
+	defer t.of.mu.Unlock()
+	return time.Since(t.crowd.wanted) < kinAsksIn || t.seat.awaited()
+}
+
 // disturbed reports whether the program has bound a fixed port that another has too, or may have had before it gave way.
 func (t *turn) disturbed() bool {
 	return len(t.seat.bound) > 0 && t.seat.number > 0 && (t.single() || t.seat.shares(t.seat.bound...))
@@ -174,6 +184,13 @@ func (c *pyChunk) followPort(kind string) {
 	}
 }
 
+// followLock takes the kind of an interpreter's next event. One that waits for a lock needs no turn; one that goes on without it does.
+func (c *pyChunk) followLock(kind string) {
+	if path := c.turn.paths.refused; path != "" && slices.Contains([]string{kindItem, kindListed, kindCollected, kindEnd, kindTimeout, kindDone}, kind) {
+		c.clash(fmt.Sprintf(forLock, path))
+	}
+}
+
 // failedToCollect takes in why a file, or the whole suite, could not be collected. Imports need what tests do.
 func (c *pyChunk) failedToCollect(message string) {
 	if c.turn.of != nil {
@@ -200,6 +217,7 @@ const (
 	forPort   = "a port or a device was in use"
 	forMemory = "memory ran out"
 	forPath   = "%q was written to"
+	forLock   = "%q was locked"
 	forSkips  = "one interpreter skipped tests that another did not"
 )
 
@@ -257,6 +275,8 @@ func (t *turn) blames(message string, own *workDir) string {
 	switch {
 	case t.suspect || inUse(message) || lacksTurn(message, own.temp) || lostServer || othersServer || t.disturbed():
 		return forPort
+	case t.paths.refused != "":
+		return fmt.Sprintf(forLock, t.paths.refused)
 	case t.starved(message) != "":
 		return forMemory
 	case t.paths.shared != "":

@@ -2,7 +2,7 @@
 
 An event is one line of JSON, appended to a file in one write. Only the process
 that was started writes: a child that a test forks and that runs on does not,
-except of ports and paths.
+except of ports, paths and locks.
 """
 import _imp
 import contextlib
@@ -25,12 +25,12 @@ ITEMS_MAX = 10  # in one event: events.go reads lines of 1 MiB, and a character 
 NAME_MAX = 2048  # bytes of a name, and of parameters, in the ledger
 PLACE = re.compile(r"^((?:\.\./)*)([^\s:/][^\s:]*\.py)(?=:\d+: )", re.MULTILINE)  # in a traceback of pytest
 TORN_DOWN = re.compile(r"\n(in teardown: (?:fixture |tearDown).{0,2000}\n)")  # suite/teardown.go goes by such a line
-OF_MACHINE = ("taken", "next port", "binds", "reached", "reads", "writes")  # kinds of event
+OF_MACHINE = ("taken", "next port", "binds", "reached", "reads", "writes", "refused")  # kinds of event
 SURROGATE = re.compile("[\ud800-\udfff]")
 
 # Tests may replace these in their modules, and this code runs while their fixtures are up.
 own = SimpleNamespace(open=os.open, write=os.write, pread=os.pread, fstat=os.fstat, getpid=os.getpid, flock=flock, getcwd=os.getcwd, access=os.access,
-                       dumps=json.JSONEncoder().encode, loads=json.JSONDecoder().decode, clock=time.perf_counter, sleep=time.sleep)
+                       readlink=os.readlink, dumps=json.JSONEncoder().encode, loads=json.JSONDecoder().decode, clock=time.perf_counter, sleep=time.sleep)
 first_pid = os.getpid()
 first_environment = dict(os.environ)
 here = os.getcwd()  # where the suite is: modules and tests may go elsewhere

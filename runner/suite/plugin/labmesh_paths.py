@@ -4,6 +4,7 @@ import re
 import sys
 
 from labmesh_events import Events, here, own
+from labmesh_locks import TAKE, Locks
 
 PATHS_MAX = 32  # of each kind of use by one interpreter: files are not to leave trees without room
 PATH_AT = {"open": 0, "os.mkdir": 0, "os.remove": 0, "os.rmdir": 0, "shutil.rmtree": 0, "sqlite3.connect": 0, "os.rename": 1, "os.link": 1,
@@ -19,10 +20,8 @@ INSTALLED = ("/usr/", "/etc/", "/sys/", "/lib", "/bin/", sys.prefix + "/", sys.b
 class Paths:
     """Hears of them by an audit hook, which no test can see or replace. It does not hear other programs, or libraries in C."""
 
-    def __init__(self, plan: dict, events: Events) -> None:
-        places = (here, plan["temp"], os.path.dirname(plan["cache"]))
-        self._mine = tuple(spelling + "/" for place in places for spelling in (place, os.path.realpath(place)))
-        self._events = events
+    def __init__(self, mine: "tuple[str, ...]", events: Events) -> None:
+        self._mine, self._events = mine, events
         self._said: dict[str, set[str]] = {"read": set(), "file": set(), "tree": set()}
         self._drawn: tuple[str, ...] = ()  # how the paths begin that tempfile has made
 
@@ -67,12 +66,14 @@ def text_of(path: object) -> str:
 def watch_paths(plan: dict, events: Events) -> None:
     if not plan.get("among_others") or not hasattr(sys, "addaudithook"):
         return
-    hear, heard = Paths(plan, events).hear, PATH_AT  # the hook outlives the variables of modules
+    places = (here, plan["temp"], os.path.dirname(plan["cache"]))
+    mine = tuple(spelling + "/" for place in places for spelling in (place, os.path.realpath(place)))
+    heard = {**dict.fromkeys(PATH_AT, Paths(mine, events).hear), **dict.fromkeys(TAKE, Locks(mine, events).hear)}
 
     def hook(event: str, args: tuple) -> None:
         if event in heard:
             try:
-                hear(event, args)
+                heard[event](event, args)
             except Exception:  # it would be raised in the test
                 return
 
