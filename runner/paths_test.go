@@ -69,6 +69,7 @@ func TestProgramsThatWriteToOnePathTakeTurns(t *testing.T) {
 		"another program":    {suite.Pytest, "subprocess.run(['mkdir', 'FIXED'], check=True, env={'LC_ALL': 'C', 'PATH': os.environ['PATH']})", true},
 		"it reads":           {suite.Pytest, quietly + "assert alone() or open('FIXED/f').read()", true},
 		"it appends":         {suite.Pytest, "open('FIXED/f', 'a').close(); assert alone()", false},
+		"and reads there":    {suite.Pytest, quietly + "was = alone(); open('FIXED/f', 'a+').close(); assert was", true},
 		"another path":       {suite.Pytest, "open('FIXED/mine', 'w').close(); open('FIXED/mine').close(); assert alone()", false},
 		"it is there anyway": {suite.Pytest, quietly + "assert alone()", false},
 	} {

@@ -10,6 +10,7 @@ PATHS_MAX = 32  # of each kind of use by one interpreter: files are not to leave
 PATH_AT = {"open": 0, "os.mkdir": 0, "os.remove": 0, "os.rmdir": 0, "shutil.rmtree": 0, "sqlite3.connect": 0, "os.rename": 1, "os.link": 1,
            "os.symlink": 1, "tempfile.mkstemp": 0, "tempfile.mkdtemp": 0, "subprocess.Popen": 1, "os.system": 0}  # among the arguments of each event
 CHANGES, APPENDS = os.O_WRONLY | os.O_RDWR, os.O_APPEND
+TO_A_LOG = os.O_WRONLY | APPENDS  # who reads there too may find what another has left, as in a pid file
 IN_ARGUMENT = re.compile(r"(?:^|[ ='\">])(/[^\s'\";]+)")
 HARMLESS = re.compile(r"^/dev/(null|zero|full|u?random|tty$|ptmx|pts/|std|fd/|shm$)|^/proc/|^(/var)?/tmp$|"
                       r"/__pycache__|\.lock$|[0-9a-f]{12}")  # the last is a digest, or chance
@@ -41,7 +42,7 @@ class Paths:
             self._drawn = (*self._drawn[-PATHS_MAX:], path)
         elif event == "open" and not args[2] & CHANGES:
             self._reads(path)
-        elif not (event == "open" and args[2] & APPENDS or event == "os.mkdir" and own.access(path, 0)):
+        elif not (event == "open" and args[2] & (CHANGES | APPENDS) == TO_A_LOG or event == "os.mkdir" and own.access(path, 0)):
             self._say("tree" if event == "shutil.rmtree" else "file", path)
 
     def _reads(self, path: str) -> None:
