@@ -278,6 +278,7 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 	}
 	if mine && (tc.Verdict != labmesh.TestPassed || namesake || run.undone != "") {
 		q.skips.open = append(q.skips.open, it)
+		q.skips.suspect(it, run)
 	}
 	if mine && it.Flaky {
 		q.skips.open = slices.Clone(q.verdicts.items) // some may have been skipped for it
@@ -408,7 +409,7 @@ func (q *Queue) Done() bool {
 	if q.verdicts.stopped != "" {
 		return len(q.out.chunks) == 0
 	}
-	return !q.backlog.more() && (len(q.out.chunks) == 0 || q.out.needless())
+	return !q.backlog.more() && len(q.skips.suspects) == 0 && (len(q.out.chunks) == 0 || q.out.needless())
 }
 
 // Counts is how the suite stands.

@@ -31,7 +31,8 @@ type skips struct {
 	q    *Queue
 	open []*item // to be looked at
 
-	undone undone
+	undone   undone
+	suspects []suspect
 }
 
 // notRun reports whether a worker may say so of a case that it does not have.
@@ -68,6 +69,7 @@ func (s *skips) offer() {
 			s.move(it)
 		}
 	}
+	s.runAlone()
 }
 
 // move gives cases to others if all were skipped or lacked something, and there is hope for any.

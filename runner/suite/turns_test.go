@@ -2,11 +2,14 @@ package suite
 
 import (
 	"crypto/rand"
+	"os"
+	"path/filepath"
 	"runtime"
 	"testing"
 	"time"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/must"
 	"github.com/labmesh/labmesh/output"
 	"github.com/labmesh/labmesh/worker"
 )
@@ -41,6 +44,7 @@ func TestFailuresSayInManyWaysThatAnotherHasADevice(t *testing.T) {
 		`E   duckdb.IOException: IO Error: Could not set lock on file "/data/a.db"`:                true,
 		"E   SessionNotCreatedException: user data directory is already in use":                    true,
 		"E   RuntimeError: Server is already active for display 99":                                true,
+		"a_test.go:9: lock: resource temporarily unavailable":                                      true,
 		"Exit: another test run is in progress":                                                    true,
 		"E   RuntimeError: This event loop is already running":                                     false,
 		">   s.recv(1)\nE   BlockingIOError: [Errno 11] Resource unavailable":                      false,
@@ -48,6 +52,26 @@ func TestFailuresSayInManyWaysThatAnotherHasADevice(t *testing.T) {
 	} {
 		if got := lacksTurn(message, "/tmp/own"); got != want {
 			t.Errorf("%s: %v", message, got)
+		}
+	}
+}
+
+func TestASkipMayMissADeviceThatIsThere(t *testing.T) {
+	t.Parallel()
+	dev := t.TempDir()
+	for _, name := range []string{"video0", "ttyUSB0"} {
+		must.Do(t, os.WriteFile(filepath.Join(dev, name), nil, 0o600))
+	}
+	for reason, want := range map[string]bool{
+		"no camera":                     true,
+		"could not open /dev/ttyusb0":   true,
+		"serial port not found":         true,
+		"no microphone":                 false,
+		"tests of the camera need -cam": false,
+		"no network":                    false,
+	} {
+		if missesPresent(reason, dev) != want {
+			t.Errorf("%q: %v", reason, !want)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package suite
 
 import (
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -44,7 +45,34 @@ var held = regexp.MustCompile(`\b(is|are|device|resource|gpu|port) (busy|locked|
 // yields reports whether a test has skipped itself for what another program may have.
 func yields(reason string) bool {
 	reason, _, _ = strings.Cut(reason, "\n")
-	return inUse(reason) || held.MatchString(strings.ToLower(reason[:min(len(reason), reasonMax)]))
+	head := strings.ToLower(reason[:min(len(reason), reasonMax)])
+	return inUse(reason) || held.MatchString(head) || missesPresent(head, "/dev")
+}
+
+var (
+	// missed is how the reason of a skip says that it has looked for something in vain.
+	missed = regexp.MustCompile(`\b(no|cannot|can't|couldn't|could not|unable|failed|unavailable|not (be )?(found|available|connected|open(ed)?|detected))\b`)
+	// devices are those that one program at a time can use, by their files.
+	devices = map[string]*regexp.Regexp{
+		"video*":   regexp.MustCompile(`camera|webcam|video (device|capture)|/dev/video`),
+		"tty[AU]*": regexp.MustCompile(`serial (port|device)|\buart\b|arduino|/dev/tty[au]`),
+		"snd/pcm*": regexp.MustCompile(`microphone|(audio|sound) ?(device|card)`),
+	}
+)
+
+// missesPresent reports whether a test has not found a kind of device that is there: libraries in C do not say that another has it.
+func missesPresent(reason, dev string) bool {
+	if !missed.MatchString(reason) {
+		return false
+	}
+	for files, kind := range devices {
+		if kind.MatchString(reason) {
+			if found, _ := filepath.Glob(filepath.Join(dev, files)); len(found) > 0 {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // taken is how a test fails that wants a device, a lock, a display or the like that another has.
@@ -58,6 +86,7 @@ func lacksTurn(message, own string) bool {
 	from := func(place string) bool { return strings.Contains(message, place) }
 	return !strings.Contains(reason, own) && (taken.MatchString(reason) ||
 		strings.HasPrefix(reason, "BlockingIOError") && (from("flock(") || from("lockf(")) ||
+		strings.HasSuffix(reason, "resource temporarily unavailable") || // as Go says that a lock is refused
 		strings.HasPrefix(reason, "FileExistsError") && from("shared_memory.py"))
 }
 
