@@ -327,3 +327,26 @@ func TestTheJSONOfASuiteAgreesWithItsExitCode(t *testing.T) {
 		t.Error("it says ok")
 	}
 }
+
+// TestWhatAFixtureSkipsOnOneMachineRunsWhereItIsSetUp, though its reason names nothing that a worker has.
+func TestWhatAFixtureSkipsOnOneMachineRunsWhereItIsSetUp(t *testing.T) {
+	t.Parallel()
+	pythonFor(t, "pytest")
+	n, dir, signs := start(t, lab.Config{Nodes: 2, Slots: 1}).Nodes[0], t.TempDir(), t.TempDir()
+	const rig = `import os, time, pytest
+@pytest.fixture(scope="session")
+def rig():
+    here, signs = os.environ["LABMESH_WORKER_ID"], os.environ["SIGNS"]
+    open(os.path.join(signs, here), "w").close()
+    while len(os.listdir(signs)) < 2: time.sleep(0.01)
+    if here != os.environ["RIG"]: pytest.skip("reserved")
+`
+	must.Do(t, os.WriteFile(filepath.Join(dir, "conftest.py"), []byte(rig), 0o600))
+	for i := range 8 {
+		must.Do(t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("test_%d.py", i)), []byte("def test_bad(rig): assert 0\n"), 0o600))
+	}
+	has := must.Get(n.Client().Workers(t.Context()))(t)[1].ID
+	if got := suiteRun(t, n, dir, 1, "--env", "RIG="+string(has), "--env", "SIGNS="+signs).Counts; got.Total != 8 || got.Failed != 8 {
+		t.Errorf("%+v", got)
+	}
+}

@@ -44,16 +44,16 @@ func (s *skips) runAlone() {
 	for _, it := range s.q.backlog.retries {
 		goesOn[it.group] = true
 	}
-	ran, turn := map[int]map[labmesh.TaskID]bool{}, map[int]labmesh.WorkerID{} // by group
+	ran, turn := map[int]parts{}, map[int]labmesh.WorkerID{} // by group
 	s.suspects = slices.DeleteFunc(s.suspects, func(one suspect) bool {
 		it, g := one.it, &s.q.backlog.groups[one.it.group]
 		if ran[it.group] == nil && !goesOn[it.group] && len(g.waiting) == 0 {
-			ran[it.group] = g.parts()
+			ran[it.group] = partsOf(g.all)
 		}
-		switch parts := ran[it.group]; {
-		case parts == nil, cmp.Or(turn[it.group], one.Worker) != one.Worker:
+		switch {
+		case ran[it.group] == nil, cmp.Or(turn[it.group], one.Worker) != one.Worker:
 			return false
-		case it.Verdict == labmesh.TestSkipped && (len(parts) > 1 || len(parts) == 1 && !parts[one.Task]):
+		case it.Verdict == labmesh.TestSkipped && ran[it.group].beside(one.Task):
 			s.again(it)
 			it.Case.Single, it.hoped, turn[it.group] = true, s.q.meet(one.Worker).self, one.Worker
 		}
@@ -61,13 +61,18 @@ func (s *skips) runAlone() {
 	})
 }
 
-// parts are the chunks in which cases of a group had their first run, and were not skipped.
-func (g *group) parts() map[labmesh.TaskID]bool {
-	parts := map[labmesh.TaskID]bool{}
-	for _, it := range g.all {
+// parts are the chunks in which some cases had their first run, and were not skipped.
+type parts map[labmesh.TaskID]bool
+
+func partsOf(items []*item) parts {
+	ran := parts{}
+	for _, it := range items {
 		if len(it.Left) == 0 && len(it.Runs) > 0 && it.Runs[0].Verdict != labmesh.TestSkipped {
-			parts[it.Runs[0].Task] = true
+			ran[it.Runs[0].Task] = true
 		}
 	}
-	return parts
+	return ran
 }
+
+// beside reports whether there is another than this one.
+func (p parts) beside(task labmesh.TaskID) bool { return len(p) > 1 || len(p) == 1 && !p[task] }

@@ -279,6 +279,7 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 	if mine && (tc.Verdict != labmesh.TestPassed || namesake || run.undone != "") {
 		q.skips.open = append(q.skips.open, it)
 		q.skips.suspect(it, run)
+		q.skips.uncompared = q.skips.uncompared || tc.Verdict == labmesh.TestSkipped && q.opts.Divisible
 	}
 	if mine && it.Flaky {
 		q.skips.open = slices.Clone(q.verdicts.items) // some may have been skipped for it

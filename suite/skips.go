@@ -31,8 +31,9 @@ type skips struct {
 	q    *Queue
 	open []*item // to be looked at
 
-	undone   undone
-	suspects []suspect
+	undone     undone
+	suspects   []suspect
+	uncompared bool // a case of Python was skipped since [RunSkipsAgain]
 }
 
 // notRun reports whether a worker may say so of a case that it does not have.

@@ -74,7 +74,8 @@ type chunk struct {
 type remarks struct {
 	warnings     []string // each once
 	gaveWay      bool     // see [labmesh.GiveWayVariable]
-	summaryError string   // it counts if no other chunk of the suite has a test that passed either
+	fixtures     fixtures
+	summaryError string // it counts if no other chunk of the suite has a test that passed either
 }
 
 func (r *remarks) warn(text string) {
@@ -233,6 +234,7 @@ type result struct {
 	Summary   string    `json:"summary_error,omitempty"`
 	NotRun    []string  `json:"not_run"`
 	More      int       `json:"not_run_more,omitempty"` // not run and not listed, for want of room
+	fixtures
 }
 
 // Limits on the warnings of a chunk, each a line with the place that it is of.
@@ -248,7 +250,7 @@ const notRunBytesMax = labmesh.ResultBytesMax / 8
 func (c *chunk) outcome(ctx context.Context) labmesh.Outcome {
 	n := c.counts
 	r := result{Framework: c.conf.Framework, Passed: n[labmesh.TestPassed], Failed: n[labmesh.TestFailed], Errors: n[labmesh.TestError], Skipped: n[labmesh.TestSkipped],
-		XFailed: n[labmesh.TestXFailed], XPassed: n[labmesh.TestXPassed], Crashed: n[labmesh.TestCrashed], Timeouts: n[labmesh.TestTimeout], Released: len(c.released), GaveWay: c.gaveWay, Warnings: c.warnings, Summary: c.summaryError, Starts: c.starts, Shared: c.shared, NotRun: []string{}}
+		XFailed: n[labmesh.TestXFailed], XPassed: n[labmesh.TestXPassed], Crashed: n[labmesh.TestCrashed], Timeouts: n[labmesh.TestTimeout], Released: len(c.released), GaveWay: c.gaveWay, Warnings: c.warnings, Summary: c.summaryError, Starts: c.starts, Shared: c.shared, fixtures: c.fixtures, NotRun: []string{}}
 	size := 0
 	for i, id := range slices.Concat(c.absent, c.open()) {
 		if size += len(id) + 4; size > notRunBytesMax {

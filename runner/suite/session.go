@@ -35,6 +35,7 @@ type event struct {
 	Ahead   []string            `json:"ahead"`  // which comes next, or has just begun; none at the end
 
 	Properties []junit.Property `json:"properties"` // that a test has recorded
+	fixtures
 }
 
 // Kinds of event.
@@ -253,6 +254,7 @@ func (s *session) line(line []byte) {
 	case kindDone:
 		s.done, s.code, s.failedBy, s.found.importing = true, e.Code, e.Text, ""
 		s.c.setUp(e.Setups)
+		s.c.fixtures.add(e.fixtures)
 	}
 }
 

@@ -250,7 +250,8 @@ func (c *chunk) clashes(v verdict) bool {
 	}
 	intruded, said := t.intruded, t.said
 	t.reached, t.intruded, t.said, t.suspect = nil, false, false, t.suspect || intruded || said
-	if v.verdict == labmesh.TestXFailed && (intruded || said) || v.verdict == labmesh.TestSkipped && (intruded || t.of != nil && yields(v.message)) {
+	skipped := v.verdict == labmesh.TestSkipped
+	if (skipped || v.verdict == labmesh.TestXFailed) && (intruded || said) || skipped && t.of != nil && yields(v.message) {
 		c.clash(forPort)
 	}
 	if v.verdict.Bad() && t.of != nil {

@@ -172,6 +172,20 @@ func (l *link) remains(id labmesh.TaskID) (result remains) {
 	return result
 }
 
+// fixtures reads what chunks say of theirs.
+func (l *link) fixtures(ran []Ran) []suite.Fixtures {
+	all := make([]suite.Fixtures, len(ran))
+	for i, one := range ran {
+		all[i].Source = one.Source
+		_ = l.again(func() error { // else the mesh is gone, and nothing could run again
+			detail, err := l.cfg.Mesh.Task(l.work, one.Task)
+			_ = json.Unmarshal(detail.Result, &all[i]) // an older node says nothing of them
+			return err
+		})
+	}
+	return all
+}
+
 // listOf reads what an opening has found, once it has.
 func (l *link) listOf(id labmesh.TaskID) (suite.List, error) {
 	for began := time.Now(); ; {

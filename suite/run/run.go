@@ -177,6 +177,10 @@ func (r *runner) loop(ctx context.Context) error {
 	lender := &lender{Lender: suite.NewLender(r.queue), link: r.link, news: make(chan []suite.Waiter, 1)}
 	for {
 		r.obey()
+		if n := suite.RunSkipsAgain(r.queue, func() []suite.Fixtures { return r.link.fixtures(r.ran) }); n > 0 {
+			r.cfg.Note("labmesh: some tests were skipped for what another interpreter may have had: %d run again, in one", n)
+			continue
+		}
 		r.show(false)
 		if r.over() {
 			r.show(true)

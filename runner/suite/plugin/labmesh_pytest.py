@@ -12,8 +12,9 @@ from contextlib import ExitStack
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Generator, Iterator
     from types import ModuleType
+    from typing import Any
 
     from _pytest.fixtures import FixtureDef, FixtureRequest
     from pytest import Config, Item, Parser, Session, TestReport
@@ -277,7 +278,7 @@ class Plugin:
             self.midway.update(before.listchain())
         self.item = item
 
-    def timed(self, fixture: "FixtureDef", request: "FixtureRequest") -> "Iterator[None]":
+    def timed(self, fixture: "FixtureDef", request: "FixtureRequest") -> "Generator[None, Any, Any]":
         """Is around the set-up of a fixture that tests share, and has its tear-down timed too."""
         node = request.node
         holder, counts = self.holder_of(fixture, request)
@@ -293,9 +294,10 @@ class Plugin:
 
         fixture.addfinalizer(gone)  # the last is called first
         self.watch.enter(holder, (id(fixture), "up"), counts)
-        yield
+        took = yield
         self.watch.leave()
         fixture.addfinalizer(down)
+        return took
 
     def holder_of(self, fixture: "FixtureDef", request: "FixtureRequest") -> "tuple[str, bool]":
         """Whose a fixture is that is set up now, and whether its time is that of the test at hand. One of the session that few
@@ -405,7 +407,7 @@ def beginning(pytest: "ModuleType", typed: Typed, seat: Seat) -> object:
     return Beginning()
 
 
-def hooks(pytest, plugin, typed, seat, needs, cover, machine):
+def hooks(pytest, plugin, typed, seat, fixtures, needs, cover, machine):
     """Hooks whose options need pytest itself."""
 
     class Wrapped:
@@ -483,12 +485,13 @@ def hooks(pytest, plugin, typed, seat, needs, cover, machine):
                 plugin.order.look(item)
 
         @pytest.hookimpl(hookwrapper=True)
-        def pytest_fixture_setup(self, fixturedef: "FixtureDef", request: "FixtureRequest") -> "Iterator[None]":
+        def pytest_fixture_setup(self, fixturedef: "FixtureDef", request: "FixtureRequest") -> "Generator[None, Any, None]":
             if fixturedef.scope == "function" or request.node is plugin.item:  # as with the scope of a class, outside of any
-                yield
+                took = yield
             else:
                 with shown(seat.told(fixturedef.argname), request.config):
-                    yield from plugin.timed(fixturedef, request)
+                    took = yield from plugin.timed(fixturedef, request)
+            fixtures.ended(fixturedef, request, took.excinfo and took.excinfo[1])
 
         @pytest.hookimpl(hookwrapper=True)
         def pytest_runtest_makereport(self, item, call):
@@ -643,6 +646,7 @@ def main():
     from labmesh_chance import Chance
     from labmesh_claims import Claims
     from labmesh_compiled import keep_compiled, keep_rewritten
+    from labmesh_fixtures import Fixtures
     from labmesh_installed import install
     from labmesh_listing import Listing
     from labmesh_paths import watch_paths
@@ -672,12 +676,12 @@ def main():
     if plan.get("collect"):
         args += ["--collect-only"]
     args += paths + given  # in this order: an option such as --cov would take a path for its value
-    code, failed_by, part, watch = 0, "", False, Stopwatch(helpers.clock)
+    code, failed_by, part, watch, fixtures = 0, "", False, Stopwatch(helpers.clock), Fixtures()
     if paths:
         plugin = Plugin(pytest, helpers, plan, events, watch, Chance(plan.get("hash_seed", "")), Claims)
         own, typed, seat = sys.argv[:], Typed(paths, given), Seat(plan.get("repository", ""))
         typed.as_process()
-        plugins = [plugin, plugin.chance, seat, beginning(pytest, typed, seat), hooks(pytest, plugin, typed, seat, needs, cover, machine),
+        plugins = [plugin, plugin.chance, seat, beginning(pytest, typed, seat), hooks(pytest, plugin, typed, seat, fixtures, needs, cover, machine),
                    Listing(), Restarts(own, typed.args)]
         try:
             code = int(pytest.main(args, plugins=plugins))
@@ -696,7 +700,7 @@ def main():
             events.write("end", id=plugin.ids.get(nodeid, nodeid), verdict="skipped", seconds=0, text="a plugin, or a conftest.py, had it not run")
         if helpers.own.access(plan["coverage"], os.F_OK):
             cover.free_of_place(plan["coverage"])
-    events.write("done", code=code, text=failed_by, setups=watch.setups())
+    events.write("done", code=code, text=failed_by, setups=watch.setups(), **fixtures.told())
     leave(events, code, part)
 
 

@@ -8,6 +8,7 @@ from collections import Counter
 
 import labmesh_events as helpers
 from labmesh_discovery import Entry
+from labmesh_fixtures import Fixtures
 from labmesh_times import Stopwatch
 
 # How verdicts rank: what comes later in a test makes one worse, never better.
@@ -28,6 +29,7 @@ class Result(unittest.TextTestResult):
         self.before = 0  # what had gone wrong when it began
         self.run_before = 0  # and how many had run
         self.watch = Stopwatch(helpers.clock)
+        self.fixtures = Fixtures()
         self.tests = []  # the entries of those to run
         self.ended = {}  # name: [verdict, texts, seconds], from when it begins
         self.made = set()  # the names of those that nobody has collected
@@ -145,6 +147,7 @@ class Result(unittest.TextTestResult):
             del self.ended[own.name]
             self.unready = None
         self.begin(own)
+        self.fixtures.class_ended(own.kind, None)
         self.ran = True
         if self.entry_of(test):  # else it is a part of its host
             self.going[own.name] = get_ident()
@@ -210,6 +213,8 @@ class Result(unittest.TextTestResult):
         first = next((entry.kind for entry in come if scope in (entry.kind.__module__, unittest.util.strclass(entry.kind))), None)
         if first is None:
             return False
+        if verdict == "skipped" and what.startswith("setUpClass"):
+            self.fixtures.class_ended(first, text)
 
         def within(entry: Entry) -> bool:
             return entry.kind is first or entry.kind.__module__ == scope

@@ -233,7 +233,7 @@ def main():
     if share:
         claims.know(every)
         helpers.list_all(plan, events, [entry.name for entry in every])
-    code, setups = 0, {}
+    code, told = 0, {}
     note_threads()
     if plan.get("collect"):
         events.write("collected")
@@ -261,8 +261,8 @@ def main():
             clean_up(result)
             events.write("done", code=130)
             raise
-        code, setups = 0 if result.wasSuccessful() else 1, result.watch.setups()
-    events.write("done", code=code, setups=setups)
+        code, told = 0 if result.wasSuccessful() else 1, dict(result.fixtures.told(), setups=result.watch.setups())
+    events.write("done", code=code, **told)
     leave(events, code, bool(plan.get("collect")) or len(tests) < len(every))
 
 

@@ -1,0 +1,63 @@
+package runner_test
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/labmesh/labmesh/internal/must"
+	"github.com/labmesh/labmesh/runner/suite"
+)
+
+// TestAChunkNamesTheFixturesThatSkip: one chunk runs test_a where all is free, and another test_b where nothing is. They name the same
+// fixture where it would have done the same.
+func TestAChunkNamesTheFixturesThatSkip(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const (
+		skips = "    if not FREE: pytest.skip('no rig')\n"
+		tests = "def test_a(rig): pass\ndef test_b(rig): pass\n"
+		given = "@pytest.fixture\ndef rig(kind):\n" + skips + "@pytest.mark.parametrize('kind', ['x'])\ndef test_a(rig): pass\n"
+		base  = "class Rig(unittest.TestCase):\n    @classmethod\n    def setUpClass(cls):\n        if not FREE: raise unittest.SkipTest('no rig')\n"
+		heirs = "class A(Rig):\n    def test_a(self): pass\nclass B(Rig):\n    def test_b(self): pass\n"
+	)
+	for name, c := range map[string]struct {
+		framework  suite.Framework
+		text, a, b string
+		same       bool
+	}{
+		"of the session":     {suite.Pytest, "def get():\n" + skips + "@pytest.fixture(scope='session')\ndef rig(): get()\n" + tests, "test_a", "test_b", true},
+		"of one test":        {suite.Pytest, "@pytest.fixture\ndef rig(tmp_path, request):\n" + skips + tests, "test_a", "test_b", true},
+		"the same parameter": {suite.Pytest, given + "@pytest.mark.parametrize('kind', ['y', 'x'])\ndef test_b(rig): pass\n", "test_a[x]", "test_b[x]", true},
+		"another parameter":  {suite.Pytest, given + "@pytest.mark.parametrize('kind', ['y', 'x'])\ndef test_b(rig): pass\n", "test_a[x]", "test_b[y]", false},
+		"it asks for a mark": {suite.Pytest, "@pytest.fixture\ndef rig(request):\n    request.node\n" + skips + tests, "test_a", "test_b", false},
+		"it fails":           {suite.Pytest, "@pytest.fixture\ndef rig():\n" + skips + "    assert 0\n" + tests, "test_a", "test_b", false},
+		"a class":            {suite.Unittest, base + heirs, "A::test_a", "B::test_b", true},
+		"a class, by pytest": {suite.Pytest, base + heirs, "A::test_a", "B::test_b", true},
+		"a skipped class":    {suite.Unittest, base + "@unittest.skip('later')\n" + heirs, "A::test_a", "B::test_b", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var said struct {
+				SetUp     []string          `json:"fixtures"`
+				SkippedBy map[string]string `json:"skipped_by"`
+			}
+			var setUp []string
+			for _, one := range []struct{ free, id string }{{"True", c.a}, {"False", c.b}} {
+				b := newBed(t)
+				files := map[string]string{"test_a.py": "import unittest, " + string(c.framework) + "\n" + strings.ReplaceAll(c.text, "FREE", one.free)}
+				got := b.run(t, b.attempt(t, files, suite.Config{Framework: c.framework, Cases: ids("test_a.py::" + one.id)}))
+				if setUp, said.SetUp = said.SetUp, nil; one.free == "False" && !strings.HasSuffix(got.verdicts(), " skipped\n") {
+					t.Error(got.verdicts())
+				}
+				must.Do(t, json.Unmarshal(got.outcome.Result, &said))
+			}
+			skipped := slices.Collect(maps.Keys(said.SkippedBy))
+			if same := len(skipped) == 1 && slices.Contains(setUp, skipped[0]) && said.SkippedBy[skipped[0]] == "no rig"; same != c.same {
+				t.Errorf("set up: %q, and then %+v", setUp, said)
+			}
+		})
+	}
+}

@@ -1,0 +1,73 @@
+"""Says which fixtures were set up, and which have skipped their tests. One that skips in this interpreter alone may have lacked what another had."""
+import zlib
+
+from labmesh_events import unseen
+
+TYPE_CHECKING = False  # unittest starts sooner without typing
+if TYPE_CHECKING:
+    from pytest import FixtureDef, FixtureRequest
+
+unseen()
+
+FIXTURES_MAX, REASON_MAX = 200, 80  # of each kind in one interpreter, and characters of a reason
+OF_TEST = {"node", "module", "cls", "instance", "function", "keywords", "fixturenames", "getfixturevalue"}  # what a request tells of it
+
+
+def names_in(fixture: "FixtureDef") -> "tuple[str, ...]":
+    """Those that its code uses; none of pytest's own."""
+    code = getattr(fixture.func, "__code__", None)
+    return () if code is None or "/_pytest/" in code.co_filename else code.co_names
+
+
+def digest(parts: object) -> str:
+    return "%08x" % zlib.crc32(ascii(parts).encode())
+
+
+class Fixtures:
+    def __init__(self) -> None:
+        self.set_up: set[str] = set()
+        self.skipped: dict[str, str] = {}  # the reason
+        self._last: dict[str, tuple[FixtureDef, object]] = {}  # by name, with its parameter
+        self._may_skip: dict[FixtureDef, bool] = {}
+
+    def ended(self, fixture: "FixtureDef", request: "FixtureRequest", error: "BaseException | None") -> None:
+        """Takes in how a set-up has ended."""
+        param = getattr(request, "param", None)
+        self._last[fixture.argname] = fixture, param if param is None or type(param) in (str, int, bool) else getattr(request, "param_index", 0)
+        if fixture not in self._may_skip:
+            names = names_in(fixture)
+            self._may_skip[fixture] = bool(names) and (fixture.scope != "function" or "skip" in " ".join(names).lower())
+        if error is None or type(error).__name__ in ("Skipped", "SkipTest"):
+            reason = None if error is None else str(error)
+            if self._may_skip[fixture]:
+                self._note(self._key(fixture.argname), reason)
+            elif fixture.scope == "class" and "setUpClass" in fixture.argname and request.cls:
+                self.class_ended(request.cls, reason)
+
+    def class_ended(self, kind: type, reason: "str | None") -> None:
+        """Takes in that the setUpClass of a class has returned, or why it has skipped. Classes that inherit it have the same."""
+        owner = next((one for one in kind.__mro__ if "setUpClass" in vars(one)), None)
+        if owner and owner.__module__ != "unittest.case" and not getattr(kind, "__unittest_skip__", False):
+            self._note("setUpClass " + digest((owner.__module__, owner.__qualname__)), reason)
+
+    def _note(self, key: str, reason: "str | None") -> None:
+        if key and reason is None and len(self.set_up) < FIXTURES_MAX:
+            self.set_up.add(key)
+        elif key and reason is not None and len(self.skipped) < FIXTURES_MAX:
+            self.skipped[key] = reason.strip().partition("\n")[0][:REASON_MAX]
+
+    def told(self) -> dict:
+        """What the last event says of them."""
+        return {"fixtures": sorted(self.set_up), "skipped_by": self.skipped}
+
+    def _key(self, name: str) -> str:
+        """Is the same in each interpreter for a fixture that is given the same; "" where that depends on the test."""
+        names, parts = [name], []
+        for one in names:
+            if one in self._last:
+                fixture, param = self._last[one]
+                if "request" in fixture.argnames and fixture.scope != "session" and OF_TEST.intersection(names_in(fixture)):
+                    return ""
+                parts.append((fixture.baseid, one, param))
+                names += [other for other in fixture.argnames if other not in names]
+        return name[:REASON_MAX] + " " + digest(parts)

@@ -1,0 +1,94 @@
+package suite
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/labmesh/labmesh"
+)
+
+// A fixture skips its tests where it cannot have a server, a device or a lock. If it was set up in another chunk, then that one may have had
+// the thing, or only its machine has it. So these tests run again at the end, there, in one interpreter. So do those that say that they
+// have tried in vain.
+
+// Fixtures is what the result of a chunk says of those of pytest, and of each setUpClass.
+type Fixtures struct {
+	Source    `json:"-"`
+	SetUp     []string          `json:"fixtures"`
+	SkippedBy map[string]string `json:"skipped_by"` // with the reason, or its beginning
+}
+
+// gaveUp is the reason of a skip that has tried to get something, as others may have. Who lacks it altogether says that otherwise.
+var gaveUp = regexp.MustCompile(`(?i)(cannot|can't|could not|couldn't|did not|didn't|failed to|unable to) (be )?(start|launch|open|bind|listen|lock|acquire|reserve|claim)`)
+
+// RunSkipsAgain has such cases wait again where a suite would be done, and says how many they are. Only then it asks what chunks have told.
+func RunSkipsAgain(q *Queue, told func() []Fixtures) (again int) {
+	if !q.skips.uncompared || q.out.last < 2 || q.opts.Parallel == 1 || q.verdicts.stopped != "" || !q.Done() {
+		return 0
+	}
+	q.skips.uncompared = false
+	able, parts := q.skips.ableElsewhere(told()), partsOf(q.verdicts.items)
+	for _, it := range q.verdicts.items {
+		if it.Verdict != labmesh.TestSkipped || it.strange || it.Case.Skipped != "" {
+			continue
+		}
+		if workers, may := q.skips.mayRunAlone(it, able[it.Last().Task], parts); may {
+			for _, one := range q.skips.withChain(it) {
+				q.skips.again(one)
+				one.hoped, again, q.opts.Parallel = workers&^one.lacks, again+1, 1
+			}
+		}
+	}
+	return again
+}
+
+// mayRunAlone reports whether a case that was skipped may run with no other interpreter beside, and on which workers.
+func (s *skips) mayRunAlone(it *item, able []elsewhere, ran parts) (workers listers, may bool) {
+	last := it.Last()
+	if at := slices.IndexFunc(able, func(a elsewhere) bool { return strings.Contains(last.Message, a.reason) }); at >= 0 {
+		return able[at].workers, true
+	}
+	return s.q.meet(last.Worker).self, !it.Case.Marked && ran.beside(last.Task) && gaveUp.MatchString(last.Message)
+}
+
+// withChain is a case with those that it may build on, or that build on it. Those that have failed keep that verdict.
+func (s *skips) withChain(it *item) []*item {
+	all := []*item{it}
+	if s.q.opts.Together != "" {
+		all = s.q.backlog.groups[it.group].all
+	} else if it.Case.Chained {
+		all = it.file.items
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(one *item) bool { return len(one.Runs) != 1 || one.Verdict.Bad() || one.Case.Skipped != "" })
+}
+
+// elsewhere is the reason of a fixture that has skipped tests in one chunk, and the workers on which others have set it up.
+type elsewhere struct {
+	reason  string
+	workers listers
+}
+
+func (s *skips) ableElsewhere(chunks []Fixtures) map[labmesh.TaskID][]elsewhere {
+	setUp := map[string][]Source{}
+	for _, c := range chunks {
+		for _, key := range c.SetUp {
+			setUp[key] = append(setUp[key], c.Source)
+		}
+	}
+	able := map[labmesh.TaskID][]elsewhere{}
+	for _, c := range chunks {
+		for key, reason := range c.SkippedBy {
+			one, some := elsewhere{reason: reason}, false
+			for _, other := range setUp[key] {
+				if other.Task != c.Task {
+					one.workers, some = one.workers|s.q.meet(other.Worker).self, true
+				}
+			}
+			if some && (!strings.HasPrefix(key, "setUpClass ") || namesHeld.MatchString(reason)) { // it may go by its class
+				able[c.Task] = append(able[c.Task], one)
+			}
+		}
+	}
+	return able
+}

@@ -1,0 +1,92 @@
+package suite_test
+
+import (
+	"testing"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/suite"
+)
+
+// TestWhatAFixtureSkippedRunsWhereItWasSetUp: worker a runs a part of the suite, and b skips the rest.
+func TestWhatAFixtureSkippedRunsWhereItWasSetUp(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		setUp, skipped, reason, said string
+		where                        labmesh.WorkerID // they run again
+	}{
+		"the same":            {"rig 1", "rig 1", "reserved", "reserved", "a"},
+		"another parameter":   {"rig 1", "rig 2", "reserved", "reserved", ""},
+		"for another reason":  {"rig 1", "rig 1", "reserved", "only on Windows", ""},
+		"it has tried":        {"", "none", "", "could not start the server", "b"},
+		"it lacks that":       {"", "none", "", "could not import zstd", ""},
+		"a class":             {"setUpClass 1", "setUpClass 1", "no server", "no server", "a"},
+		"a class that is not": {"setUpClass 1", "setUpClass 1", "abstract", "abstract", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var cases []suite.Case
+			for _, file := range []string{"T0", "T1", "T2", "T3"} {
+				cases = append(cases, suite.Case{ID: "f::" + file, File: "f", Name: file, Seconds: 20})
+			}
+			q := suite.New(cases, suite.Options{Divisible: true})
+			q.SetWorkers([]suite.Worker{{ID: "a", Slots: 2, Speed: 1}, {ID: "b", Slots: 2, Speed: 1}})
+			q.Listed(suite.List{By: "a", Cases: cases})
+			q.Listed(suite.List{By: "b", Cases: cases})
+			var told []suite.Fixtures
+			run := func(chunk *suite.Chunk, skips bool) {
+				how, f := "passed", suite.Fixtures{Source: sourceOf(chunk), SetUp: []string{"other 1", c.setUp}}
+				if skips {
+					how, f.SetUp, f.SkippedBy = "skipped "+c.said, nil, map[string]string{c.skipped: c.reason}
+				}
+				allEnd(q, chunk, "pytest", how)
+				q.Ended(chunk.ID, f.Source, suite.End{Started: true, OK: true}, start)
+				told = append(told, f)
+			}
+			for _, o := range q.Next(start) {
+				suite.RunSkipsAgain(q, func() []suite.Fixtures { t.Error("it asks while chunks are out"); return nil })
+				run(o.Start, o.Start.Worker == "b")
+			}
+			again := func() int { q.Next(start); return suite.RunSkipsAgain(q, func() []suite.Fixtures { return told }) }
+			if n := again(); (n == 2) != (c.where != "") || q.Done() != (n == 0) || q.Counts().Skipped != 2-n {
+				t.Fatalf("%d run again: %+v", n, q.Counts())
+			}
+			if c.where == "" {
+				return
+			}
+			alone := hand(t, q, start)
+			if run(alone, true); alone.Worker != c.where || len(alone.Cases) != 2 {
+				t.Errorf("%+v", alone)
+			}
+			if again() > 0 || !q.Done() || q.Counts().Skipped != 2 {
+				t.Errorf("they run a third time: %+v", q.Counts())
+			}
+		})
+	}
+}
+
+func TestAChainRunsAgainWithWhatItSkipped(t *testing.T) {
+	t.Parallel()
+	var cases []suite.Case
+	for _, name := range []string{"T0", "T1", "T2", "T3"} {
+		cases = append(cases, suite.Case{ID: "f::" + name, File: "f", Name: name, Seconds: 5, Signs: suite.Signs{Chained: true}})
+	}
+	q := suite.New(append(cases, suite.Case{ID: "g::T", File: "g", Name: "T", Seconds: 20}), suite.Options{Divisible: true})
+	q.SetWorkers([]suite.Worker{{ID: "a", Slots: 2, Speed: 1}})
+	for _, o := range q.Next(start) {
+		records := partRecords("pytest", "T0 passed; T1 failed; T2 skipped could not start the rig; T3 skipped T3 depends on T2")
+		if o.Start.Cases[0].File == "g" {
+			records = []labmesh.TestCase{{Framework: "pytest", File: "g", Name: "T", Verdict: labmesh.TestPassed}}
+		}
+		q.Recorded(o.Start.ID, sourceOf(o.Start), 0, records, start)
+		q.Ended(o.Start.ID, sourceOf(o.Start), suite.End{Started: true, Cause: labmesh.CauseExit}, start)
+	}
+	q.Next(start)
+	suite.RunSkipsAgain(q, func() []suite.Fixtures { return nil })
+	names := ""
+	for _, one := range hand(t, q, start).Cases {
+		names += one.Name
+	}
+	if names != "T0T2T3" || q.Counts().Bad != 1 {
+		t.Errorf("%s run again: %+v", names, q.Counts())
+	}
+}
