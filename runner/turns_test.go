@@ -111,6 +111,7 @@ func TestProgramsThatNeedOnePortTakeTurns(t *testing.T) {
 		"go fails alone too":             {suite.Config{Framework: suite.Go, Cases: ids(".::Test1")}, "a_test.go", bindsInGo + "}\nfunc TestMain(m *testing.M) { m.Run(); log.Fatal(`address in use`) }", ".::Test1 passed\n.:: error\n"},
 		"go dies side by side":           {suite.Config{Framework: suite.Go, Args: ids("-parallel=2"), Cases: ids(".::TestA .::TestB")}, "a_test.go", sideBySide, ".::TestA passed\n.::TestB passed\n.:: error\n"},
 		"go has it itself":               {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + "if l := bind(); bind() == nil { t.Error(l) } }", inGo + "failed\n"},
+		"a command that skips":           {suite.Config{Framework: suite.Command, Command: ids("{file} {junit}"), Files: ids("a.sh")}, "a.sh", strings.Replace(command, " && ", " 2>/dev/null && ", 1) + ` || echo '<testsuite><testcase name="a"><skipped message="could not start it"/></testcase></testsuite>' >$1`, "a.sh::a passed\n"},
 		"a command":                      {suite.Config{Framework: suite.Command, Command: ids("{file} {junit}"), Files: ids("a.sh")}, "a.sh", command, "a.sh::a passed\n"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -1,11 +1,11 @@
 package suite
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/junit"
 )
 
 // A fixture skips its tests where it cannot have a server, a device or a lock. If it was set up in another chunk, then that one may have had
@@ -18,9 +18,6 @@ type Fixtures struct {
 	SetUp     []string          `json:"fixtures"`
 	SkippedBy map[string]string `json:"skipped_by"` // with the reason, or its beginning
 }
-
-// gaveUp is the reason of a skip that has tried to get something, as others may have. Who lacks it altogether says that otherwise.
-var gaveUp = regexp.MustCompile(`(?i)(cannot|can't|could not|couldn't|did not|didn't|failed to|unable to) (be )?(start|launch|open|bind|listen|lock|acquire|reserve|claim)`)
 
 // RunSkipsAgain has such cases wait again where a suite would be done, and says how many they are. Only then it asks what chunks have told.
 func RunSkipsAgain(q *Queue, told func() []Fixtures) (again int) {
@@ -49,7 +46,7 @@ func (s *skips) mayRunAlone(it *item, able []elsewhere, ran parts) (workers list
 	if at := slices.IndexFunc(able, func(a elsewhere) bool { return strings.Contains(last.Message, a.reason) }); at >= 0 {
 		return able[at].workers, true
 	}
-	return s.q.meet(last.Worker).self, !it.Case.Marked && ran.beside(last.Task) && gaveUp.MatchString(last.Message)
+	return s.q.meet(last.Worker).self, !it.Case.Marked && ran.beside(last.Task) && junit.TriedInVain(last.Message)
 }
 
 // withChain is a case with those that it may build on, or that build on it. Those that have failed keep that verdict.

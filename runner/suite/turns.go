@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/junit"
 	"github.com/labmesh/labmesh/output"
 )
 
@@ -251,7 +252,8 @@ func (c *chunk) clashes(v verdict) bool {
 	intruded, said := t.intruded, t.said
 	t.reached, t.intruded, t.said, t.suspect = nil, false, false, t.suspect || intruded || said
 	skipped := v.verdict == labmesh.TestSkipped
-	if (skipped || v.verdict == labmesh.TestXFailed) && (intruded || said) || skipped && t.of != nil && yields(v.message) {
+	tried := skipped && c.conf.Framework == Command && junit.TriedInVain(v.message) // other tests can run again one by one, at the end
+	if (skipped || v.verdict == labmesh.TestXFailed) && (intruded || said) || t.of != nil && (tried || skipped && yields(v.message)) {
 		c.clash(forPort)
 	}
 	if v.verdict.Bad() && t.of != nil {
