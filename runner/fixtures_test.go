@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/labmesh/labmesh/internal/must"
+	"github.com/labmesh/labmesh/output"
 	"github.com/labmesh/labmesh/runner/suite"
 )
 
@@ -59,5 +60,25 @@ func TestAChunkNamesTheFixturesThatSkip(t *testing.T) {
 				t.Errorf("set up: %q, and then %+v", setUp, said)
 			}
 		})
+	}
+}
+
+// TestTheReasonOfAFixtureReadsLikeThatOfItsTests: whoever runs the suite finds them by it. It is cut amid the secret.
+func TestTheReasonOfAFixtureReadsLikeThatOfItsTests(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	secret := strings.Repeat("hunter2-", 10)
+	text := "import os, pytest\n@pytest.fixture\ndef rig(): pytest.skip('no rig for " + secret + " at ' + os.path.abspath('rig') + '.' * 99)\ndef test_a(rig): pass\n"
+	b := newBed(t)
+	a := b.attempt(t, map[string]string{"test_a.py": text}, suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_a")})
+	a.Secrets = map[string]string{"TOKEN": secret}
+	got := b.run(t, a)
+	var said struct {
+		SkippedBy map[string]string `json:"skipped_by"`
+	}
+	must.Do(t, json.Unmarshal(got.outcome.Result, &said))
+	reasons, message := slices.Collect(maps.Values(said.SkippedBy)), output.NewRedactor(a.Secrets).String(got.cases["test_a.py::test_a"].Message)
+	if len(reasons) != 1 || strings.Contains(reasons[0], "hunter2") || !strings.Contains(message, reasons[0]) {
+		t.Errorf("%q, for %q", reasons, message)
 	}
 }

@@ -1,14 +1,19 @@
 package suite
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/output"
 )
 
-// fixturesBytesMax bounds what a result says of them.
-const fixturesBytesMax = labmesh.ResultBytesMax / 8
+// Limits on what a result says of them.
+const (
+	fixturesBytesMax = labmesh.ResultBytesMax / 8
+	fixtureReasonMax = 80 // characters
+)
 
 // fixtures are those of pytest that may skip tests, each by its name and a digest of its parameters, and each setUpClass. Whoever runs the
 // suite compares them between chunks.
@@ -17,16 +22,17 @@ type fixtures struct {
 	SkippedBy map[string]string `json:"skipped_by,omitempty"` // with the reason, or its beginning
 }
 
-// add takes those of an interpreter, as far as there is room.
-func (f *fixtures) add(more fixtures) {
+// addFixtures gives a chunk those of an interpreter, as far as there is room. Their reasons are to read as the records of tests do.
+func addFixtures(c *chunk, more fixtures) {
+	f, hide := &c.fixtures, output.NewRedactor(c.a.Secrets)
 	room := fixturesBytesMax - len(encode(f))
 	fits := func(texts ...string) bool { room -= len(encode(texts)); return room >= 0 }
 	for _, key := range slices.Sorted(maps.Keys(more.SkippedBy)) {
 		if f.SkippedBy == nil {
 			f.SkippedBy = map[string]string{}
 		}
-		if fits(key, more.SkippedBy[key]) {
-			f.SkippedBy[key] = more.SkippedBy[key]
+		if reason := fmt.Sprintf("%.*s", fixtureReasonMax, hide.String(c.message(more.SkippedBy[key]))); fits(key, reason) {
+			f.SkippedBy[key] = reason
 		}
 	}
 	for _, key := range more.SetUp {

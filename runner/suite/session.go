@@ -254,7 +254,7 @@ func (s *session) line(line []byte) {
 	case kindDone:
 		s.done, s.code, s.failedBy, s.found.importing = true, e.Code, e.Text, ""
 		s.c.setUp(e.Setups)
-		s.c.fixtures.add(e.fixtures)
+		addFixtures(s.c.chunk, e.fixtures)
 	}
 }
 

@@ -9,7 +9,8 @@ if TYPE_CHECKING:
 
 unseen()
 
-FIXTURES_MAX, REASON_MAX = 200, 80  # of each kind in one interpreter, and characters of a reason
+FIXTURES_MAX = 200  # of each kind in one interpreter
+NAME_MAX, REASON_MAX = 80, 300  # characters
 OF_TEST = {"node", "module", "cls", "instance", "function", "keywords", "fixturenames", "getfixturevalue"}  # what a request tells of it
 
 
@@ -54,7 +55,7 @@ class Fixtures:
         if key and reason is None and len(self.set_up) < FIXTURES_MAX:
             self.set_up.add(key)
         elif key and reason is not None and len(self.skipped) < FIXTURES_MAX:
-            self.skipped[key] = reason.strip().partition("\n")[0][:REASON_MAX]
+            self.skipped[key] = reason.strip() if len(reason) <= REASON_MAX else ""  # cut here, a secret in it could not be hidden
 
     def told(self) -> dict:
         """What the last event says of them."""
@@ -70,4 +71,4 @@ class Fixtures:
                     return ""
                 parts.append((fixture.baseid, one, param))
                 names += [other for other in fixture.argnames if other not in names]
-        return name[:REASON_MAX] + " " + digest(parts)
+        return name[:NAME_MAX] + " " + digest(parts)
