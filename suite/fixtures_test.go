@@ -1,6 +1,7 @@
 package suite_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/labmesh/labmesh"
@@ -19,6 +20,9 @@ func TestWhatAFixtureSkippedRunsWhereItWasSetUp(t *testing.T) {
 		"for another reason":  {"rig 1", "rig 1", "reserved", "only on Windows", ""},
 		"it has tried":        {"", "none", "", "could not start the server", "b"},
 		"it lacks that":       {"", "none", "", "could not import zstd", ""},
+		"by a mark":           {"", "none", "", "could not start the server", ""},
+		"on all workers":      {"", "none", "", "could not start the server", ""},
+		"in its own chunk":    {"", "rig 1", "reserved", "reserved", ""},
 		"a class":             {"setUpClass 1", "setUpClass 1", "no server", "no server", "a"},
 		"a class that is not": {"setUpClass 1", "setUpClass 1", "abstract", "abstract", ""},
 	} {
@@ -26,7 +30,7 @@ func TestWhatAFixtureSkippedRunsWhereItWasSetUp(t *testing.T) {
 			t.Parallel()
 			var cases []suite.Case
 			for _, file := range []string{"T0", "T1", "T2", "T3"} {
-				cases = append(cases, suite.Case{ID: "f::" + file, File: "f", Name: file, Seconds: 20})
+				cases = append(cases, suite.Case{ID: "f::" + file, File: "f", Name: file, Seconds: 20, Marked: name == "by a mark"})
 			}
 			q := suite.New(cases, suite.Options{Divisible: true})
 			q.SetWorkers([]suite.Worker{{ID: "a", Slots: 2, Speed: 1}, {ID: "b", Slots: 2, Speed: 1}})
@@ -44,10 +48,15 @@ func TestWhatAFixtureSkippedRunsWhereItWasSetUp(t *testing.T) {
 			}
 			for _, o := range q.Next(start) {
 				suite.RunSkipsAgain(q, func() []suite.Fixtures { t.Error("it asks while chunks are out"); return nil })
-				run(o.Start, o.Start.Worker == "b")
+				run(o.Start, o.Start.Worker == "b" || name == "on all workers")
 			}
+			if name == "in its own chunk" {
+				told = slices.DeleteFunc(told, func(f suite.Fixtures) bool { return f.SkippedBy == nil })[:1]
+				told[0].SetUp = []string{c.skipped}
+			}
+			skipped := q.Counts().Skipped
 			again := func() int { q.Next(start); return suite.RunSkipsAgain(q, func() []suite.Fixtures { return told }) }
-			if n := again(); (n == 2) != (c.where != "") || q.Done() != (n == 0) || q.Counts().Skipped != 2-n {
+			if n := again(); skipped < 2 || (n > 0) != (c.where != "") || q.Done() != (n == 0) || q.Counts().Skipped != skipped-n {
 				t.Fatalf("%d run again: %+v", n, q.Counts())
 			}
 			if c.where == "" {
