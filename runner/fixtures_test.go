@@ -33,6 +33,7 @@ func TestAChunkNamesTheFixturesThatSkip(t *testing.T) {
 		"of one test":        {suite.Pytest, "@pytest.fixture\ndef rig(tmp_path, request):\n" + skips + tests, "test_a", "test_b", true},
 		"the same parameter": {suite.Pytest, given + "@pytest.mark.parametrize('kind', ['y', 'x'])\ndef test_b(rig): pass\n", "test_a[x]", "test_b[x]", true},
 		"another parameter":  {suite.Pytest, given + "@pytest.mark.parametrize('kind', ['y', 'x'])\ndef test_b(rig): pass\n", "test_a[x]", "test_b[y]", false},
+		"a long number":      {suite.Pytest, "@pytest.fixture(params=[10**5000], ids=['x'])\ndef rig():\n" + skips + tests, "test_a[x]", "test_b[x]", true},
 		"it asks for a mark": {suite.Pytest, "@pytest.fixture\ndef rig(request):\n    request.node\n" + skips + tests, "test_a", "test_b", false},
 		"it fails":           {suite.Pytest, "@pytest.fixture\ndef rig():\n" + skips + "    assert 0\n" + tests, "test_a", "test_b", false},
 		"a class":            {suite.Unittest, base + heirs, "A::test_a", "B::test_b", true},

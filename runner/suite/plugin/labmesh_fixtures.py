@@ -1,5 +1,5 @@
 """Says which fixtures were set up, and which have skipped their tests. One that skips in this interpreter alone may have lacked what another had."""
-import zlib
+from zlib import crc32
 
 from labmesh_events import unseen
 
@@ -21,7 +21,7 @@ def names_in(fixture: "FixtureDef") -> "tuple[str, ...]":
 
 
 def digest(parts: object) -> str:
-    return "%08x" % zlib.crc32(ascii(parts).encode())
+    return "%08x" % crc32(ascii(parts).encode())
 
 
 class Fixtures:
@@ -34,7 +34,8 @@ class Fixtures:
     def ended(self, fixture: "FixtureDef", request: "FixtureRequest", error: "BaseException | None") -> None:
         """Takes in how a set-up has ended."""
         param = getattr(request, "param", None)
-        self._last[fixture.argname] = fixture, param if param is None or type(param) in (str, int, bool) else getattr(request, "param_index", 0)
+        plain = param is None or type(param) in (str, bool) or type(param) is int and abs(param) < 1 << 64  # Python will not print a long one
+        self._last[fixture.argname] = fixture, param if plain else getattr(request, "param_index", 0)
         if fixture not in self._may_skip:
             names = names_in(fixture)
             self._may_skip[fixture] = bool(names) and (fixture.scope != "function" or "skip" in " ".join(names).lower())
