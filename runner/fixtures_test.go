@@ -10,7 +10,15 @@ import (
 	"github.com/labmesh/labmesh/internal/must"
 	"github.com/labmesh/labmesh/output"
 	"github.com/labmesh/labmesh/runner/suite"
+	mesh "github.com/labmesh/labmesh/suite"
 )
+
+// fixturesOf reads the result of a chunk as whoever runs its suite does.
+func fixturesOf(t *testing.T, c chunk) (said mesh.Fixtures) {
+	t.Helper()
+	must.Do(t, json.Unmarshal(c.outcome.Result, &said))
+	return said
+}
 
 // TestAChunkNamesTheFixturesThatSkip: one chunk runs test_a where all is free, and another test_b where nothing is. They name the same
 // fixture where it would have done the same.
@@ -42,20 +50,16 @@ func TestAChunkNamesTheFixturesThatSkip(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			var said struct {
-				SetUp     []string          `json:"fixtures"`
-				SkippedBy map[string]string `json:"skipped_by"`
-			}
-			var setUp []string
-			for _, one := range []struct{ free, id string }{{"True", c.a}, {"False", c.b}} {
+			run := func(free, id string) chunk {
 				b := newBed(t)
-				files := map[string]string{"test_a.py": "import unittest, " + string(c.framework) + "\n" + strings.ReplaceAll(c.text, "FREE", one.free)}
-				got := b.run(t, b.attempt(t, files, suite.Config{Framework: c.framework, Cases: ids("test_a.py::" + one.id)}))
-				if setUp, said.SetUp = said.SetUp, nil; one.free == "False" && !strings.HasSuffix(got.verdicts(), " skipped\n") {
-					t.Error(got.verdicts())
-				}
-				must.Do(t, json.Unmarshal(got.outcome.Result, &said))
+				files := map[string]string{"test_a.py": "import unittest, " + string(c.framework) + "\n" + strings.ReplaceAll(c.text, "FREE", free)}
+				return b.run(t, b.attempt(t, files, suite.Config{Framework: c.framework, Cases: ids("test_a.py::" + id)}))
 			}
+			first, second := run("True", c.a), run("False", c.b)
+			if !strings.HasSuffix(second.verdicts(), " skipped\n") {
+				t.Error(second.verdicts())
+			}
+			setUp, said := fixturesOf(t, first).SetUp, fixturesOf(t, second)
 			skipped := slices.Collect(maps.Keys(said.SkippedBy))
 			if same := len(skipped) == 1 && slices.Contains(setUp, skipped[0]) && said.SkippedBy[skipped[0]] == "no rig"; same != c.same {
 				t.Errorf("set up: %q, and then %+v", setUp, said)
@@ -74,11 +78,7 @@ func TestTheReasonOfAFixtureReadsLikeThatOfItsTests(t *testing.T) {
 	a := b.attempt(t, map[string]string{"test_a.py": text}, suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_a")})
 	a.Secrets = map[string]string{"TOKEN": secret}
 	got := b.run(t, a)
-	var said struct {
-		SkippedBy map[string]string `json:"skipped_by"`
-	}
-	must.Do(t, json.Unmarshal(got.outcome.Result, &said))
-	reasons, message := slices.Collect(maps.Values(said.SkippedBy)), output.NewRedactor(a.Secrets).String(got.cases["test_a.py::test_a"].Message)
+	reasons, message := slices.Collect(maps.Values(fixturesOf(t, got).SkippedBy)), output.NewRedactor(a.Secrets).String(got.cases["test_a.py::test_a"].Message)
 	if len(reasons) != 1 || strings.Contains(reasons[0], "hunter2") || !strings.Contains(message, reasons[0]) {
 		t.Errorf("%q, for %q", reasons, message)
 	}
