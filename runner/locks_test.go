@@ -111,6 +111,9 @@ class T(unittest.TestCase):
 			if first, got := <-held, <-ended; !first.outcome.OK || got.verdicts() != "test_a.py::T::test_a passed\n" {
 				t.Errorf("%+v\n%s", first.outcome, got.verdicts())
 			}
+			if told := must.Get(os.ReadFile(filepath.Join(holder.Tmp(), "labmesh-suite", "released")))(t); !strings.Contains(string(told), `"over":true`) {
+				t.Errorf("it has ended, but was not told to: %q", told)
+			}
 		})
 	}
 }
