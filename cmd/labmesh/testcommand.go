@@ -15,6 +15,9 @@ var (
 
 // commandWords is a --command with the arguments after --, as a worker starts it.
 func commandWords(line string, rest []string) ([]string, error) {
+	if strings.Count(line, "{junit}") == strings.Count(line, "{junit}.xml") { // the path has that ending already
+		line = strings.ReplaceAll(line, "{junit}.xml", "{junit}")
+	}
 	words, err := splitWords(line)
 	if err != nil {
 		return nil, usagef("--command: %w", err)

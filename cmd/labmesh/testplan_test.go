@@ -65,6 +65,8 @@ func TestALineForAShellIsReadByOne(t *testing.T) {
 		`x>{junit}`:                     `sh·-c·x>{junit} 'a b'`,
 		`x | y {junit}`:                 `sh·-c·x | y {junit} 'a b'`,
 		`cd "d"; x {junit}`:             `sh·-c·cd "d"; x {junit} 'a b'`,
+		`x -o {junit}.xml`:              `x·-o·{junit}·a b`,
+		`x {junit}.xml && y {junit}`:    `sh·-c·x {junit}.xml && y {junit} 'a b'`,
 		`x {junit} 2>&1`:                `sh·-c·x {junit} 2>&1 'a b'`,
 		`x -g a|b A=1 >=3 j;p={junit}`:  `x·-g·a|b·A=1·>=3·j;p={junit}·a b`,
 		`sh -c 'x && y >{junit}' \| ""`: `sh·-c·x && y >{junit}·|··a b`,
