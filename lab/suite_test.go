@@ -328,6 +328,19 @@ func TestTheJSONOfASuiteAgreesWithItsExitCode(t *testing.T) {
 	}
 }
 
+func TestASuiteIsReportedWhereItsJUnitFileCannotBeWritten(t *testing.T) {
+	t.Parallel()
+	pythonFor(t, "pytest")
+	n, dir, report := start(t, lab.Config{Nodes: 1, Slots: 1}).Nodes[0], t.TempDir(), filepath.Join(t.TempDir(), "junit.xml")
+	must.Do(t, os.Symlink("gone/junit.xml", report))
+	for value, code := range []int{1, 74} {
+		must.Do(t, os.WriteFile(filepath.Join(dir, "test_a.py"), fmt.Appendf(nil, "def test_a(): assert %d\n", value), 0o600))
+		if rep := suiteRun(t, n, dir, code, "--junit", report); rep.Counts.Total != 1 || rep.Counts.Passed != value {
+			t.Errorf("counts %+v", rep.Counts)
+		}
+	}
+}
+
 // TestWhatAFixtureSkipsOnOneMachineRunsWhereItIsSetUp, though its reason names nothing that a worker has.
 func TestWhatAFixtureSkipsOnOneMachineRunsWhereItIsSetUp(t *testing.T) {
 	t.Parallel()

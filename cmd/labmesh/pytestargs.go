@@ -180,7 +180,9 @@ func (f *testFlags) junitOfPytest(file string) error {
 	if file == "" || f.junit != "" {
 		return nil
 	}
-	f.junit = file
+	if err := (*reportFile)(&f.junit).Set(file); err != nil {
+		return usagef("--junitxml %s: %w", file, err)
+	}
 	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 		return usagef("--junitxml %s: %w", file, err)
 	}

@@ -16,8 +16,8 @@ import (
 type summaryFlags struct{ markdown, page string }
 
 func (f *summaryFlags) bind(flags *pflag.FlagSet) {
-	flags.StringVar(&f.markdown, "summary", "", "sum up the run in this `FILE` as Markdown (default $"+stepSummary+", to which it is added)")
-	flags.StringVar(&f.page, "html", "", "sum up the run in this `FILE` as a page for browsers")
+	flags.Var((*reportFile)(&f.markdown), "summary", "sum up the run in this `FILE` as Markdown (default $"+stepSummary+", to which it is added)")
+	flags.Var((*reportFile)(&f.page), "html", "sum up the run in this `FILE` as a page for browsers")
 }
 
 // wanted reports whether a summary goes anywhere.

@@ -122,7 +122,7 @@ or could not be collected; 2 no tests, or bad usage; 3 no node; 130 interrupted.
 	flags.StringVar(&f.bundle, "bundle", "", "`DIRECTORY` that goes to the workers (default the git work tree that holds the PATHs, else the PATHs)")
 	f.ship.bind(flags)
 	flags.StringVar(&f.together, "together", "", "tests of one `UNIT`, class or file, build on each other: one worker runs them, in their order")
-	flags.StringVar(&f.junit, "junit", "", "write the results to this `FILE` as JUnit XML")
+	flags.Var((*reportFile)(&f.junit), "junit", "write the results to this `FILE` as JUnit XML")
 	f.told.bind(flags)
 	flags.StringArrayVar(&f.artifacts, "artifact", nil, "bring back the files that tests write and that match this `PATTERN`, as in .gitignore, e.g. '*.png' or 'out/**' (repeatable)")
 	flags.StringVar(&f.artifactsDir, "artifacts-dir", "", "put them into this `DIRECTORY` (default where the tests wrote them, in the directory that went to the workers)")

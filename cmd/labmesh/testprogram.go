@@ -50,17 +50,6 @@ func (f *taskFlags) tests(paths, rest []string, lookup func(string) (string, boo
 	return specs, nil
 }
 
-// writable refuses a report that could not be written, before the work is done.
-func writable(file string) error {
-	if file == "" {
-		return nil
-	}
-	if info, err := os.Stat(filepath.Dir(file)); err != nil || !info.IsDir() {
-		return usagef("--junit %s: there is no directory %s", file, filepath.Dir(file))
-	}
-	return nil
-}
-
 // runTests submits the tests, follows them and reports; what they leave and the tasks ask for comes here. When ctx ends, by
 // Ctrl-C, it cancels what has not ended.
 func runTests(ctx context.Context, a *app, c *client.Client, specs []labmesh.Spec, f *testFlags) error {
@@ -87,12 +76,12 @@ func runTests(ctx context.Context, a *app, c *client.Client, specs []labmesh.Spe
 	if err != nil {
 		return err
 	}
+	var unwritten, missing error
 	if f.junit != "" {
-		if err := writeJUnit(f.junit, tests); err != nil {
-			return err
+		if unwritten = writeJUnit(f.junit, tests); unwritten != nil {
+			a.note("labmesh: %v", unwritten)
 		}
 	}
-	var missing error
 	if patterns := specs[0].Artifacts; len(patterns) > 0 {
 		ran := make([]suiterun.Ran, len(tests))
 		for i, t := range tests {
@@ -105,7 +94,7 @@ func runTests(ctx context.Context, a *app, c *client.Client, specs []labmesh.Spe
 	if f.told.wanted(a) {
 		f.told.write(a, runOfTests(tests), ".")
 	}
-	if err := reportTests(a, tests); err != nil || missing == nil {
+	if err := reportTests(a, tests); err != nil || missing == nil && unwritten == nil {
 		return err
 	}
 	return exitError{exitNotWhole, ""} // stderr has it

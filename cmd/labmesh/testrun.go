@@ -146,7 +146,8 @@ func (r *testRun) conclude(ctx context.Context, rep *suiterun.Report, err error)
 	}
 	if f.junit != "" { // also of no tests: an older report must not stand
 		if werr := writeSuiteJUnit(a, f.junit, rep, p); werr != nil {
-			return werr
+			a.note("labmesh: %v", werr)
+			missing = cmp.Or(missing, werr)
 		}
 	}
 	verdict := suiteVerdict(rep, p, err)
