@@ -141,8 +141,11 @@ func ofNotebook(text string) string {
 func ofTraceback(text string) string {
 	parts := strings.Split(text, traceback)
 	at := len(parts) - 1
-	for i := at - 1; i > 0 && parts[0] == ""; i-- {
-		if !strings.HasSuffix(parts[i], "exception occurred:\n\n") && !strings.HasSuffix(parts[i], "following exception:\n\n") {
+	leadsOn := func(part string) bool {
+		return strings.HasSuffix(part, "exception occurred:\n\n") || strings.HasSuffix(part, "following exception:\n\n")
+	}
+	for i := at - 1; i > 0 && (parts[0] == "" || leadsOn(parts[0])); i-- { // a cause that was never raised has no traceback
+		if !leadsOn(parts[i]) {
 			at = i
 		}
 	}

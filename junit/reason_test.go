@@ -30,10 +30,11 @@ func TestTheReasonIsTheLineThatSaysWhatWasWrong(t *testing.T) {
 
 		"Traceback (most recent call last):\n  a\nKeyError\n\nDuring handling of the above exception, another exception occurred:\n\nTraceback (most recent call last):\n  b\nOSError": "OSError",
 
-		"def test():\n>       assert 1 == 2\nE       assert 1 == 2\nE        +  where 1 = f()\n\ntest_a.py:3: AssertionError":                             "assert 1 == 2",
-		"E   KeyError: 'a'\n\nDuring handling of the above exception, another exception occurred:\n\nE   ValueError: bad\nE   more\n\na.py:3: ValueError": "ValueError: bad",
-		">   f()\nE   AssertionError: no\n\na.py:3: AssertionError\nin teardown: x\nE   OSError: gone":                                                    "AssertionError: no",
-		"pytest ended without running it: exit code 3\nINTERNALERROR>     raise RuntimeError(1)\nINTERNALERROR> RuntimeError: 1\n\n=== no tests ran ===":  "RuntimeError: 1",
+		"def test():\n>       assert 1 == 2\nE       assert 1 == 2\nE        +  where 1 = f()\n\ntest_a.py:3: AssertionError":                                                                            "assert 1 == 2",
+		"KeyError\n\nDuring handling of the above exception, another exception occurred:\n\nTraceback (most recent call last):\n  b\nOSError: x\nTraceback (most recent call last):\n  None\nPATH:\n  .": "OSError: x",
+		"E   KeyError: 'a'\n\nDuring handling of the above exception, another exception occurred:\n\nE   ValueError: bad\nE   more\n\na.py:3: ValueError":                                                "ValueError: bad",
+		">   f()\nE   AssertionError: no\n\na.py:3: AssertionError\nin teardown: x\nE   OSError: gone":                                                                                                   "AssertionError: no",
+		"pytest ended without running it: exit code 3\nINTERNALERROR>     raise RuntimeError(1)\nINTERNALERROR> RuntimeError: 1\n\n=== no tests ran ===":                                                 "RuntimeError: 1",
 		"in setup: E   OSError: gone":                             "OSError: gone",
 		"in teardown: x\nE   OSError: gone":                       "OSError: gone",
 		"E   assert 0\n--- Captured stdout call ---\nE   printed": "assert 0",
