@@ -186,6 +186,9 @@ func TestModulesAreNamedAsTheirImportsNeed(t *testing.T) {
 		{".", "__init__.py t/__init__.py", "t/test_a.py", "import t", "t.test_a"},
 		{".", "__init__.py m.py", "test_a.py", "from . import m", "work.test_a"},
 		{"t", "t/__init__.py", "t/test_a.py", "from unittest import mock; mock.patch('test_a.mock')", "test_a"},
+		{"t", "t/__init__.py", "t/test_a.py", "HANDLER = 'test_a.T'", "test_a"},
+		{"t", "t/__init__.py", "t/test_a.py", "FILE = 'test_a.py'", "t.test_a"},
+		{"t", "t/__init__.py", "t/test_a.py", "import t; TAIL = 'test_a.T'", "t.test_a"},
 		{"v1.2", "v1.2/__init__.py", "v1.2/test_a.py", "", "test_a"},
 	} {
 		tree := map[string]string{c.file: c.imports + "\nimport unittest\nclass T(unittest.TestCase):\n    def test_it(self): self.assertEqual(__name__, '" + c.name + "')\n"}

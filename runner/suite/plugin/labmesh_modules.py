@@ -18,6 +18,7 @@ from types import ModuleType
 from labmesh_events import here, start, unlisted
 
 RELATIVE = re.compile(rb"^[ \t]*from[ \t]+(\.+)[\w.]*[ \t]+import\b", re.MULTILINE)
+DEFINED = re.compile(rb"^(?:class|def) +(\w+)", re.MULTILINE)
 GIVEN = [os.path.abspath(entry) for entry in sys.path]  # before any test has added to it
 
 
@@ -53,12 +54,17 @@ def outermost(package: str) -> str:
 
 
 @functools.lru_cache(maxsize=None)
-def patch_themselves(top: str) -> bool:
-    """Whether a file of tests in a directory patches its own module by a name without a package, as in mock.patch("test_a.X")."""
+def name_themselves(top: str) -> bool:
+    """Whether a file of tests in a directory calls its own module by a name without a package: in mock.patch("test_a.X"), or in
+    "test_a.X" for a class or function that the code under test is to import."""
     for name in fnmatch.filter(os.listdir(top), "*test*.py"):
         own = re.escape(os.fsencode(name[:-len(".py")]))
         with contextlib.suppress(OSError), open(os.path.join(top, name), "rb") as f:
-            if re.search(rb"""patch[\w.]*\(\s*["']%s\.""" % own, f.read()):
+            text = f.read()
+            if re.search(rb"""patch[\w.]*\(\s*["']%s\.""" % own, text):
+                return True
+            named = set(re.findall(rb"""["']%s[.:](\w+)["']""" % own, text))
+            if named and named.intersection(DEFINED.findall(text)) and not name_module(top, outermost(top)):
                 return True
     return False
 
@@ -68,7 +74,7 @@ def is_package(path: str) -> bool:
     path = os.path.normpath(os.path.join(here, path))
     if not os.path.exists(os.path.join(path, "__init__.py")) or "." in os.path.basename(path):
         return False
-    if path == here or patch_themselves(path):
+    if path == here or name_themselves(path):
         return reach_out(path)
     return path != start or reach_out(path) or name_module(path, outermost(path))
 
