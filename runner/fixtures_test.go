@@ -31,7 +31,12 @@ func TestAChunkNamesTheFixturesThatSkip(t *testing.T) {
 		given = "@pytest.fixture\ndef rig(kind):\n" + skips + "@pytest.mark.parametrize('kind', ['x'])\ndef test_a(rig): pass\n"
 		base  = "class Rig(unittest.TestCase):\n    @classmethod\n    def setUpClass(cls):\n        if not FREE: raise unittest.SkipTest('no rig')\n"
 		heirs = "class A(Rig):\n    def test_a(self): pass\nclass B(Rig):\n    def test_b(self): pass\n"
+		setUp = "class Rig(unittest.TestCase):\n    def setUp(self):\n        self.rig = FREE\n        if not self.rig: self.skipTest('no rig')\n"
+		own   = "    def test_a(self): pass\n    def test_b(self): pass\n"
+		tries = "    try: 1 / FREE\n    except ArithmeticError as e: pytest.skip(f'no rig {e}')\n"
+		kinds = "@pytest.mark.parametrize('kind', 'xy')\ndef test_a(kind):\n"
 	)
+	after := func(step string) string { return strings.Replace(setUp, "self.rig =", step+"; self.rig =", 1) }
 	for name, c := range map[string]struct {
 		framework  suite.Framework
 		text, a, b string
@@ -47,22 +52,40 @@ func TestAChunkNamesTheFixturesThatSkip(t *testing.T) {
 		"a class":            {suite.Unittest, base + heirs, "A::test_a", "B::test_b", true},
 		"a class, by pytest": {suite.Pytest, base + heirs, "A::test_a", "B::test_b", true},
 		"a skipped class":    {suite.Unittest, base + "@unittest.skip('later')\n" + heirs, "A::test_a", "B::test_b", false},
+
+		"setUp":                 {suite.Unittest, setUp + heirs, "A::test_a", "B::test_b", true},
+		"setUp, by pytest":      {suite.Pytest, setUp + heirs, "A::test_a", "B::test_b", true},
+		"it asks for its class": {suite.Unittest, after("type(self)") + heirs, "A::test_a", "B::test_b", false},
+		"which is the same":     {suite.Unittest, after("type(self)") + own, "Rig::test_a", "Rig::test_b", true},
+		"it asks for its test":  {suite.Unittest, after("self.id()") + own, "Rig::test_a", "Rig::test_b", false},
+		"setUpModule":           {suite.Unittest, "import rigs\ndef setUpModule(): rigs.need()\nRig = unittest.TestCase\n" + heirs, "A::test_a", "B::test_b", true},
+		"in each test":          {suite.Pytest, "def test_a():\n" + tries + "    assert 0\ndef test_b():\n" + tries, "test_a", "test_b", true},
+		"another condition":     {suite.Pytest, "def test_a():\n    if not pytest: pytest.skip('no rig')\ndef test_b():\n" + skips, "test_a", "test_b", false},
+		"another reason":        {suite.Pytest, "def test_a():\n" + skips + "@pytest.mark.skip('later')\ndef test_b():\n" + skips, "test_a", "test_b", false},
+		"it has not run":        {suite.Pytest, "@pytest.mark.xfail(run=False)\ndef test_a():\n" + skips + "def test_b():\n" + skips, "test_a", "test_b", false},
+		"for all parameters":    {suite.Pytest, kinds + skips + "    assert kind\n", "test_a[x]", "test_a[y]", true},
+		"by its parameter":      {suite.Pytest, kinds + "    if kind == 'y': pytest.skip('no rig')\n", "test_a[x]", "test_a[y]", false},
+		"a helper":              {suite.Pytest, "from rigs import need\ndef test_a(): need()\ndef test_b(): print(); need()\n", "test_a", "test_b", true},
+		"that is told which":    {suite.Pytest, "def need(FREE):\n" + skips + "def test_a(): need(1)\ndef test_b(): need(0)\n", "test_a", "test_b", false},
+		"a decorator":           {suite.Pytest, "def needs(f):\n  def test():\n" + skips + "    f()\n  return test\ntest_a, test_b = needs(print), needs(dir)\n", "test_a", "test_b", true},
+		"tests that are made":   {suite.Pytest, "def make(FREE):\n  def test():\n" + skips + "  return test\ntest_a, test_b = make(1), make(0)\n", "test_a", "test_b", false},
+		"a dis.py of its own":   {suite.Unittest, "open('dis.py', 'w').write('raise SystemExit(3)')\n" + setUp + heirs, "A::test_a", "B::test_b", true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			run := func(free, id string) chunk {
 				b := newBed(t)
-				files := map[string]string{"test_a.py": "import unittest, " + string(c.framework) + "\n" + strings.ReplaceAll(c.text, "FREE", free)}
+				files := map[string]string{"test_a.py": "import unittest, " + string(c.framework) + "\nFREE = " + free + "\n" + c.text,
+					"rigs.py": "import unittest\nFREE = " + free + "\ndef need():\n    if not FREE: raise unittest.SkipTest('no rig')\n"}
 				return b.run(t, b.attempt(t, files, suite.Config{Framework: c.framework, Cases: ids("test_a.py::" + id)}))
 			}
 			first, second := run("True", c.a), run("False", c.b)
 			if !strings.HasSuffix(second.verdicts(), " skipped\n") {
 				t.Error(second.verdicts())
 			}
-			setUp, said := fixturesOf(t, first).SetUp, fixturesOf(t, second)
-			skipped := slices.Collect(maps.Keys(said.SkippedBy))
-			if same := len(skipped) == 1 && slices.Contains(setUp, skipped[0]) && said.SkippedBy[skipped[0]] == "no rig"; same != c.same {
-				t.Errorf("set up: %q, and then %+v", setUp, said)
+			up, said := fixturesOf(t, first).SetUp, fixturesOf(t, second)
+			if same := slices.ContainsFunc(up, func(key string) bool { return said.SkippedBy[key] == "no rig" }); same != c.same {
+				t.Errorf("set up: %q, and then %+v", up, said)
 			}
 		})
 	}

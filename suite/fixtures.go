@@ -12,7 +12,7 @@ import (
 // the thing, or only its machine has it. So these tests run again at the end, there, in one interpreter. So do those that say that they
 // have tried in vain.
 
-// Fixtures is what the result of a chunk says of those of pytest, and of each setUpClass.
+// Fixtures is what the result of a chunk says of those of pytest, of each setUpClass, and of each call of skip that its tests came by.
 type Fixtures struct {
 	Source    `json:"-"`
 	SetUp     []string          `json:"fixtures"`

@@ -15,8 +15,8 @@ const (
 	fixtureReasonMax = 80 // characters
 )
 
-// fixtures are those of pytest that may skip tests, each by its name and a digest of its parameters, and each setUpClass. Whoever runs the
-// suite compares them between chunks.
+// fixtures are those of pytest that may skip tests, each by its name and a digest of its parameters, each setUpClass, and each guard: a call of
+// skip that tests come by. Whoever runs the suite compares them between chunks.
 type fixtures struct {
 	SetUp     []string          `json:"fixtures,omitempty"`
 	SkippedBy map[string]string `json:"skipped_by,omitempty"` // with the reason, or its beginning

@@ -1,10 +1,15 @@
 """Says which fixtures were set up, and which have skipped their tests. One that skips in this interpreter alone may have lacked what another had."""
+from contextlib import suppress
 from zlib import crc32
 
 from labmesh_events import unseen
+from labmesh_guards import Guards
 
 TYPE_CHECKING = False  # unittest starts sooner without typing
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+    from types import ModuleType
+
     from pytest import FixtureDef, FixtureRequest
 
 unseen()
@@ -26,10 +31,11 @@ def digest(parts: object) -> str:
 
 class Fixtures:
     def __init__(self) -> None:
-        self.set_up: set[str] = set()
+        self.set_up: dict[str, None] = {}  # in their order: the last may find no room in the result
         self.skipped: dict[str, str] = {}  # the reason
         self._last: dict[str, tuple[FixtureDef, object]] = {}  # by name, with its parameter
         self._may_skip: dict[FixtureDef, bool] = {}
+        self._tests: dict[str, str | None] = {}  # by id: why it was skipped
 
     def ended(self, fixture: "FixtureDef", request: "FixtureRequest", error: "BaseException | None") -> None:
         """Takes in how a set-up has ended."""
@@ -52,15 +58,35 @@ class Fixtures:
         if owner and owner.__module__ != "unittest.case" and not getattr(kind, "__unittest_skip__", False):
             self._note("setUpClass " + digest((owner.__module__, owner.__qualname__)), reason)
 
+    def test_ended(self, name: str, verdict: str, text: str) -> None:
+        if verdict != "xfailed":  # which need not have run
+            self._tests[name] = text if verdict == "skipped" else None
+
+    def add_guards(self, tests: "Iterable[tuple[str, ModuleType | None, type | None]]") -> None:
+        """Counts the guards of tests that have ended as fixtures. It takes their ids, modules and classes."""
+        holders: dict[tuple[int, int], Guards] = {}
+        with suppress(Exception):  # a suite may leave Python in any state, and its verdicts stand
+            for name, module, kind in tests:
+                if name not in self._tests:
+                    continue
+                if (id(module), id(kind)) not in holders:
+                    holders[id(module), id(kind)] = Guards(module, kind)
+                address, _, params = name.partition("[")
+                holder, _, test = address.rpartition("::")
+                why = self._tests[name]
+                for guard in holders[id(module), id(kind)].of(test):
+                    if why is None or guard.reason in why:
+                        self._note("skip " + digest((guard, guard.bound and (holder, params))), why and guard.reason)
+
     def _note(self, key: str, reason: "str | None") -> None:
         if key and reason is None and len(self.set_up) < FIXTURES_MAX:
-            self.set_up.add(key)
+            self.set_up[key] = None
         elif key and reason is not None and len(self.skipped) < FIXTURES_MAX:
             self.skipped[key] = reason.strip() if len(reason) <= REASON_MAX else ""  # cut here, a secret in it could not be hidden
 
     def told(self) -> dict:
         """What the last event says of them."""
-        return {"fixtures": sorted(self.set_up), "skipped_by": self.skipped}
+        return {"fixtures": list(self.set_up), "skipped_by": self.skipped}
 
     def _key(self, name: str) -> str:
         """Is the same in each interpreter for a fixture that is given the same; "" where that depends on the test."""

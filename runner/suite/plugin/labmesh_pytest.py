@@ -43,7 +43,7 @@ WARNINGS_MAX, WARNING_MAX = 100, 300  # of one interpreter, and characters of ea
 
 
 class Plugin:
-    def __init__(self, pytest, helpers, plan, events, watch, chance, make_claims):
+    def __init__(self, pytest, helpers, plan, events, watch, chance, fixtures, make_claims):
         self.pytest = pytest
         self.helpers = helpers
         self.plan = plan
@@ -54,6 +54,7 @@ class Plugin:
         self.beside, self.unannounced = {}, {}  # and of those that a plugin runs itself, perhaps several at once: with a start, and without
         self.watch = watch
         self.chance = chance
+        self.fixtures = fixtures
         self.finished = None  # its run, once a try of it has ended
         self.said = False  # whether there was a start or a report of it
         self.within = False  # pytest's own protocol for a test; plugins may run tests without
@@ -256,6 +257,7 @@ class Plugin:
             text += self.unmet
         name = run.get("of", run["id"])
         self.times[name] += 1
+        self.fixtures.test_ended(name, verdict, text)
         self.status.passed = self.status.passed or verdict == "passed"
         self.events.write("end", **run, verdict=verdict, seconds=round(self.watch.own, 6), text=self.helpers.clip(self.helpers.with_root(text)), **properties(reports))
         reports[:], self.watch.own = [], 0
@@ -407,7 +409,7 @@ def beginning(pytest: "ModuleType", typed: Typed, seat: Seat) -> object:
     return Beginning()
 
 
-def hooks(pytest, plugin, typed, seat, fixtures, needs, cover, machine):
+def hooks(pytest, plugin, typed, seat, needs, cover, machine):
     """Hooks whose options need pytest itself."""
 
     class Wrapped:
@@ -491,7 +493,7 @@ def hooks(pytest, plugin, typed, seat, fixtures, needs, cover, machine):
             else:
                 with shown(seat.told(fixturedef.argname), request.config):
                     took = yield from plugin.timed(fixturedef, request)
-            fixtures.ended(fixturedef, request, took.excinfo and took.excinfo[1])
+            plugin.fixtures.ended(fixturedef, request, took.excinfo and took.excinfo[1])
 
         @pytest.hookimpl(hookwrapper=True)
         def pytest_runtest_makereport(self, item, call):
@@ -678,10 +680,10 @@ def main():
     args += paths + given  # in this order: an option such as --cov would take a path for its value
     code, failed_by, part, watch, fixtures = 0, "", False, Stopwatch(helpers.clock), Fixtures()
     if paths:
-        plugin = Plugin(pytest, helpers, plan, events, watch, Chance(plan.get("hash_seed", "")), Claims)
+        plugin = Plugin(pytest, helpers, plan, events, watch, Chance(plan.get("hash_seed", "")), fixtures, Claims)
         own, typed, seat = sys.argv[:], Typed(paths, given), Seat(plan.get("repository", ""))
         typed.as_process()
-        plugins = [plugin, plugin.chance, seat, beginning(pytest, typed, seat), hooks(pytest, plugin, typed, seat, fixtures, needs, cover, machine),
+        plugins = [plugin, plugin.chance, seat, beginning(pytest, typed, seat), hooks(pytest, plugin, typed, seat, needs, cover, machine),
                    Listing(), Restarts(own, typed.args)]
         try:
             code = int(pytest.main(args, plugins=plugins))
@@ -696,6 +698,9 @@ def main():
         if code == NO_TESTS and not plan.get("collect") and plugin.order.over is None:
             code = 0  # all that it was to run skipped itself, or others run it
         plugin.end_unfinished()
+        if part:
+            ran = (item for item in plugin.order.all if plugin.times[plugin.id_of(item)] and isinstance(item, pytest.Function))
+            fixtures.add_guards((plugin.id_of(item), item.module, item.cls) for item in ran)
         for nodeid in plugin.silent:
             events.write("end", id=plugin.ids.get(nodeid, nodeid), verdict="skipped", seconds=0, text="a plugin, or a conftest.py, had it not run")
         if helpers.own.access(plan["coverage"], os.F_OK):

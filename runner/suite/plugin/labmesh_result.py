@@ -65,6 +65,7 @@ class Result(unittest.TextTestResult):
         self.going.pop(name, None)
         self.events.write("end", **self.run_of(name), verdict=verdict, seconds=round(seconds, 6), text=helpers.clip("\n".join(texts)))
         self.times[name] += 1
+        self.fixtures.test_ended(name, verdict, "\n".join(texts))
 
     def run_of(self, name: str) -> "dict[str, str]":
         return helpers.run_after(name, self.times[name]) if self.times[name] or name in self.made else {"id": name}

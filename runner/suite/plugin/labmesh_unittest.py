@@ -261,6 +261,8 @@ def main():
             clean_up(result)
             events.write("done", code=130)
             raise
+        if len(tests) < len(every):
+            result.fixtures.add_guards((entry.name, sys.modules.get(entry.kind.__module__), entry.kind) for entry in tests)
         code, told = 0 if result.wasSuccessful() else 1, dict(result.fixtures.told(), setups=result.watch.setups())
     events.write("done", code=code, **told)
     leave(events, code, bool(plan.get("collect")) or len(tests) < len(every))
