@@ -6,14 +6,27 @@ import (
 	"slices"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/junit"
 )
 
 // At home a Go package is one program. Where it is split, one part may have a device, a lock or a port, and tests of the others skip
 // themselves for want of that. So they run again, together, when the rest of their package is over.
 
-// namesHeld is the reason of a skip that may be about such a thing, or says that a TestMain has left all tests out.
-var namesHeld = regexp.MustCompile(`(?i)cam(era)?\b|device|/dev/|serial|usb|gpu|cuda|audio|display|hardware|socket|server|daemon|memory|busy|in use|` +
-	`(un|not )available|\b(f?lock(ed)?|port|listen|bind|start|open|connect|acquire)\b|without a word of its tests`)
+// namesDevice is the reason of a skip that speaks of a device or a lock.
+var namesDevice = regexp.MustCompile(`(?i)cam(era)?\b|device|/dev/|serial\b|usb|gpu|cuda|audio|busy|in use|\bf?lock(ed)?\b`)
+
+// namesHeld is one that may be about any such thing, or says that a TestMain has left all tests out.
+var namesHeld = regexp.MustCompile(namesDevice.String() + `|serial|display|hardware|socket|server|daemon|memory|` +
+	`(un|not )available|\b(port|listen|bind|start|open|connect|acquire)\b|without a word of its tests`)
+
+// lackedHeld reports whether a test, or a subtest of it, may have been skipped so. One that has passed takes all its time once more,
+// so the words must be plainer.
+func lackedHeld(r Run) bool {
+	if r.Verdict == labmesh.TestSkipped {
+		return namesHeld.MatchString(r.Message)
+	}
+	return namesDevice.MatchString(r.undone) || junit.TriedInVain(r.undone)
+}
 
 // suspect is a run of a case that may have been skipped so.
 type suspect struct {
@@ -23,8 +36,7 @@ type suspect struct {
 
 // suspect takes the run of a case that its chunk was to make.
 func (s *skips) suspect(it *item, r Run) {
-	if r.Framework == "go" && r.Verdict == labmesh.TestSkipped && len(it.Left) == 0 && !it.Case.Chained &&
-		s.q.opts.Together == "" && s.q.opts.Parallel != 1 && namesHeld.MatchString(r.Message) {
+	if r.Framework == "go" && len(it.Left) == 0 && !it.Case.Chained && s.q.opts.Together == "" && s.q.opts.Parallel != 1 && lackedHeld(r) {
 		s.suspects = append(s.suspects, suspect{it, r.Source})
 	}
 }
@@ -53,7 +65,7 @@ func (s *skips) runAlone() {
 		switch {
 		case ran[it.group] == nil, cmp.Or(turn[it.group], one.Worker) != one.Worker:
 			return false
-		case it.Verdict == labmesh.TestSkipped && ran[it.group].beside(one.Task):
+		case (it.Verdict == labmesh.TestSkipped || !it.Flaky && it.Last().undone != "") && ran[it.group].beside(one.Task):
 			s.again(it)
 			it.Case.Single, it.hoped, turn[it.group] = true, s.q.meet(one.Worker).self, one.Worker
 		}

@@ -109,3 +109,42 @@ func TestWhatSkippedOnSeveralWorkersRunsAgainOnOneAfterTheOther(t *testing.T) {
 		t.Errorf("%+v, and orders %+v", q.Counts(), more)
 	}
 }
+
+// TestATestRunsAgainAloneForItsSubtest: each test of the second chunk passes, with the subtests a and b.
+func TestATestRunsAgainAloneForItsSubtest(t *testing.T) {
+	t.Parallel()
+	const half = "T/a passed; T/b skipped no camera; T passed"
+	for name, c := range map[string]struct {
+		beside, alone string
+		want          suite.Counts
+	}{
+		"it fails then":      {half, "T/a passed; T/b failed; T failed", suite.Counts{Passed: 6, Bad: 6}},
+		"it skips again":     {half, half, suite.Counts{Passed: 9, Skipped: 3}},
+		"the other skips":    {half, "T/a skipped; T/b passed; T passed", suite.Counts{Passed: 12}},
+		"it has tried":       {"T/b skipped could not open the rig; T passed", "T/b passed; T passed", suite.Counts{Passed: 9}},
+		"for another reason": {"T/b skipped AVX is not available; T passed", "", suite.Counts{Passed: 6, Skipped: 3}},
+		"it has failed":      {"T/b skipped no camera; T failed", "", suite.Counts{Passed: 3, Bad: 3, Skipped: 3}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			q := splitPackage(suite.Worker{ID: "w", Slots: 2, Speed: 1})
+			run := func(chunk *suite.Chunk, how string) {
+				var records []labmesh.TestCase
+				for _, one := range chunk.Cases {
+					records = append(records, partRecords("go", strings.ReplaceAll(how, "T", one.Name))...)
+				}
+				q.Recorded(chunk.ID, sourceOf(chunk), 0, records, start)
+				q.Ended(chunk.ID, sourceOf(chunk), suite.End{Started: true, OK: true}, start)
+			}
+			orders := q.Next(start)
+			run(orders[1].Start, c.beside)
+			if run(orders[0].Start, "T passed"); c.alone != "" {
+				run(hand(t, q, start), c.alone)
+			}
+			more, n := q.Next(start), q.Counts()
+			if len(more) > 0 || !q.Done() || n.Passed != c.want.Passed || n.Bad != c.want.Bad || n.Skipped != c.want.Skipped || n.Flaky > 0 {
+				t.Errorf("%+v, and orders %+v", n, more)
+			}
+		})
+	}
+}

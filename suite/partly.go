@@ -49,11 +49,11 @@ func (m *machine) completes(other *machine, it *item, r Run) bool {
 	return it.excused&m.self == 0 && (m.hasNamed(other, r.undone) || beyond(m.traits, other.traits) && namesMachine.MatchString(r.undone))
 }
 
-// ranElsewhere takes in that a Go subtest comes again on another worker, and reports whether the earlier run stays: it does where
+// ranElsewhere takes in that a Go subtest comes again in another chunk, and reports whether the earlier run stays: it does where
 // this one is skipped. Neither is a try of the other.
 func (v *verdicts) ranElsewhere(it *item, r Run) (stays bool) {
 	before := it.Last()
-	if !it.strange || r.Framework != "go" || len(it.Runs) != 1 || before.Verdict.Bad() || before.Try != r.Try || before.Worker == r.Worker {
+	if !it.strange || r.Framework != "go" || len(it.Runs) != 1 || before.Verdict.Bad() || before.Try != r.Try || before.Source == r.Source {
 		return false
 	}
 	if r.Verdict != labmesh.TestSkipped {
