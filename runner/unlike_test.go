@@ -110,6 +110,16 @@ func TestANamedTestWhoseFileSkipsItselfIsNoErrorOfAChunk(t *testing.T) {
 	}
 }
 
+func TestAFileSkipsItselfForEachCollector(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	tree := map[string]string{"test_a.py": "import pytest; pytest.importorskip('heavy')\ndef test_a(): pass"}
+	c := runChunk(t, tree, suite.Config{Suite: "s", Framework: suite.Pytest, Args: []string{"--doctest-modules"}, Share: &suite.Share{Parts: 1}})
+	if c.want(t, "test_a.py::(collector 2)", labmesh.TestSkipped, "heavy"); len(c.cases) != 2 {
+		t.Error(c.verdicts())
+	}
+}
+
 func TestAFailureSaysWhatItsWorkerLacks(t *testing.T) {
 	t.Parallel()
 	needPytest(t)

@@ -45,7 +45,7 @@ type lists struct {
 }
 
 // Listed takes what a worker has collected, beginning with the list that the queue was made of. What is new is added, for those to
-// run who have it. A file that skipped itself counts as skipped only as long as it has cases nowhere.
+// run who have it. A file that skipped itself counts as skipped only as long as no other worker has its tests.
 func (q *Queue) Listed(l List) {
 	w, before := q.meet(l.By), q.lists.all
 	if w.self != 0 || before+1 == 0 {
@@ -69,8 +69,14 @@ func (q *Queue) Listed(l List) {
 
 // wanted are those of some cases that the suite is to have. It forgets the skips of files that have cases now.
 func (ls *lists) wanted(cases []Case) []Case {
+	skipped := map[string]bool{} // such a file may have cases of another collector, as of a linter
 	for i := range cases {
-		for at := cases[i].File; cases[i].Skipped == "" && !ls.tested[at]; at = path.Dir(at) {
+		if cases[i].skippedFile() {
+			skipped[cases[i].File] = true
+		}
+	}
+	for i := range cases {
+		for at := cases[i].File; cases[i].Skipped == "" && !skipped[at] && !ls.tested[at]; at = path.Dir(at) {
 			ls.tested[at] = true
 		}
 	}
@@ -82,8 +88,16 @@ func (ls *lists) wanted(cases []Case) []Case {
 	})
 }
 
+// skippedFile reports whether a case stands for a file or directory that has skipped itself.
+func (c *Case) skippedFile() bool { return c.Skipped != "" && c.Name == "" }
+
 // outdone reports whether what skipped itself is a file or directory that has cases on another worker.
-func (ls *lists) outdone(file, name string) bool { return name == "" && ls.tested[file] }
+func (ls *lists) outdone(file, name string) bool {
+	return (name == "" || strings.HasPrefix(name, furtherCollector)) && ls.tested[file]
+}
+
+// furtherCollector begins the name of a file's second skip. pytest counts one for each collector, as under --doctest-modules.
+const furtherCollector = "(collector "
 
 // merge notes which cases a worker has. New ones come after the case that they follow there: the workers before it lack them.
 // A case that is called like one that is missing there, but for what chance may have given it, is that one.

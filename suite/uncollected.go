@@ -59,6 +59,9 @@ func (l *List) excuses(e CollectError, of *List) bool {
 			return slices.Contains(l.Has, top) || slices.Contains(l.Has, strings.ToLower(m[1])) // else it has not come to that import
 		}
 	}
+	if slices.ContainsFunc(l.Cases, func(c Case) bool { return c.File == e.File && c.skippedFile() }) {
+		return false // its cases there are those of a linter, which imports nothing
+	}
 	below := func(file string) bool { return within(file, e.File) }
 	has := func(skipped bool) bool {
 		return slices.ContainsFunc(l.Cases, func(c Case) bool { return (c.Skipped != "") == skipped && below(c.File) })

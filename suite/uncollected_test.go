@@ -37,6 +37,7 @@ func TestAnErrorOfOneMachineStandsUnlessItLacksSomething(t *testing.T) {
 		"a fault beside a GPU":        {file, fault, suite.List{Cases: runs, Devices: []string{"cuda"}}, 1},
 		"a fault":                     {file, fault, suite.List{Cases: runs}, 1},
 		"a fault behind a skip":       {file, noTorch, suite.List{Cases: skips, Files: []string{file}}, 1},
+		"which a linter has read":     {file, noTorch, suite.List{Cases: append(skips, suite.Case{File: file, Name: "ruff"})}, 1},
 		"in a file that is ignored":   {file, noTorch, suite.List{}, 1},
 		"on both":                     {file, noTorch, suite.List{Files: []string{file}, Errors: []suite.CollectError{{File: file, Message: fault}}}, 1},
 		"above another Go package":    {"./a", "build constraints exclude all Go files", suite.List{Cases: []suite.Case{{File: "./a/b"}}, Devices: []string{"cuda"}}, 1},

@@ -573,3 +573,20 @@ func TestPropertiesAreInTheReportAndNotInTheReason(t *testing.T) {
 		}
 	}
 }
+
+// TestEachCollectorThatSkipsAFileCounts, also beside the case of a linter, until another worker has the tests of that file.
+func TestEachCollectorThatSkipsAFileCounts(t *testing.T) {
+	t.Parallel()
+	lint := suite.Case{ID: "f::ruff", File: "f", Name: "ruff"}
+	cases := []suite.Case{lint, {ID: "f", File: "f", Skipped: "no torch"}, {ID: "f::(collector 2)", File: "f", Name: "(collector 2)", Skipped: "no torch"}}
+	q := suite.New(cases, suite.Options{})
+	q.Listed(suite.List{By: "a", Cases: cases})
+	q.Listed(suite.List{By: "b", Cases: cases})
+	if n := q.Counts(); n.Skipped != 2 || n.Total != 3 {
+		t.Errorf("%+v", n)
+	}
+	q.Listed(suite.List{By: "c", Cases: []suite.Case{lint, {ID: "f::test_a", File: "f", Name: "test_a"}}})
+	if n := q.Counts(); n.Skipped != 0 || n.Total != 2 {
+		t.Errorf("with torch: %+v", n)
+	}
+}

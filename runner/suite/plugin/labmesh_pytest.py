@@ -63,6 +63,7 @@ class Plugin:
         self.ids = {}  # how others know the tests, by what pytest calls them: that may depend on the machine, and tests may look at it
         self.names = {}  # and by their objects: a plugin may give one another name when it runs
         self.times = Counter()  # how often each has ended
+        self.skips = Counter()  # and each file has skipped itself
         self.claims = make_claims(plan, self.events, self.id_of)
         self.warned = set()
         self.order = Order(self.claims, watch)
@@ -143,7 +144,11 @@ class Plugin:
         if report.failed:
             self.events.write("error", id=self.name_of(report.nodeid), text=self.helpers.clip(self.helpers.with_root(str(report.longrepr))))
         elif report.skipped:
-            self.helpers.say_skipped(self.events, self.share, self.name_of(report.nodeid) or ".", reason(report))
+            name = self.name_of(report.nodeid) or "."
+            self.skips[name] += 1
+            if self.skips[name] > 1 and "::" not in name:  # suite/others.go knows such a name
+                name += "::(collector %d)" % self.skips[name]
+            self.helpers.say_skipped(self.events, self.share, name, reason(report))
 
     def say_words(self, words: "Vocabulary", items: "list[Item]") -> None:
         """Says what pytest knows here, and what the suite uses beyond that."""
