@@ -2,6 +2,7 @@ package runner_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -104,5 +105,19 @@ func TestTheReasonOfAFixtureReadsLikeThatOfItsTests(t *testing.T) {
 	reasons, message := slices.Collect(maps.Values(fixturesOf(t, got).SkippedBy)), output.NewRedactor(a.Secrets).String(got.cases["test_a.py::test_a"].Message)
 	if len(reasons) != 1 || strings.Contains(reasons[0], "hunter2") || !strings.Contains(message, reasons[0]) {
 		t.Errorf("%q, for %q", reasons, message)
+	}
+}
+
+func TestManyGuardsLeaveRoomForFixtures(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	text, cases := "import pytest\n@pytest.fixture(scope='session', autouse=True)\ndef rig(): print()\ndef test_other(): pass\n", []string{}
+	for i := range 150 {
+		text += fmt.Sprintf("def test_%d(): pytest.skip('%080[1]d')\n", i)
+		cases = append(cases, fmt.Sprint("test_a.py::test_", i))
+	}
+	said := fixturesOf(t, runChunk(t, map[string]string{"test_a.py": text}, suite.Config{Framework: suite.Pytest, Cases: cases}))
+	if len(said.SetUp) != 1 || len(said.SkippedBy) == 0 {
+		t.Errorf("%+v", said)
 	}
 }

@@ -3,11 +3,11 @@ from contextlib import suppress
 from zlib import crc32
 
 from labmesh_events import unseen
-from labmesh_guards import Guards
+from labmesh_guards import Guard, Guards
 
 TYPE_CHECKING = False  # unittest starts sooner without typing
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Iterator
     from types import ModuleType
 
     from pytest import FixtureDef, FixtureRequest
@@ -15,6 +15,7 @@ if TYPE_CHECKING:
 unseen()
 
 FIXTURES_MAX = 200  # of each kind in one interpreter
+GUARDS_MAX = 30  # that have skipped: their reasons must leave room in the result
 NAME_MAX, REASON_MAX = 80, 300  # characters
 OF_TEST = {"node", "module", "cls", "instance", "function", "keywords", "fixturenames", "getfixturevalue"}  # what a request tells of it
 
@@ -29,13 +30,21 @@ def digest(parts: object) -> str:
     return "%08x" % crc32(ascii(parts).encode())
 
 
+def parts_of(name: str) -> "tuple[str, str, bool]":
+    """The file or class in an id, the function, and whether that has parameters."""
+    file, colons, rest = name.partition("::")
+    address, bracket, _ = rest.partition("[")
+    holder, _, test = (file + colons + address).rpartition("::")
+    return holder, test, bool(bracket)
+
+
 class Fixtures:
     def __init__(self) -> None:
         self.set_up: dict[str, None] = {}  # in their order: the last may find no room in the result
         self.skipped: dict[str, str] = {}  # the reason
         self._last: dict[str, tuple[FixtureDef, object]] = {}  # by name, with its parameter
         self._may_skip: dict[FixtureDef, bool] = {}
-        self._tests: dict[str, str | None] = {}  # by id: why it was skipped
+        self._tests: dict[str, set[tuple[str, bool, str | None]]] = {}  # by the parts of their ids, with why they were skipped
 
     def ended(self, fixture: "FixtureDef", request: "FixtureRequest", error: "BaseException | None") -> None:
         """Takes in how a set-up has ended."""
@@ -60,23 +69,26 @@ class Fixtures:
 
     def test_ended(self, name: str, verdict: str, text: str) -> None:
         if verdict != "xfailed":  # which need not have run
-            self._tests[name] = text if verdict == "skipped" else None
+            holder, test, varies = parts_of(name)
+            self._tests.setdefault(holder, set()).add((test, varies, text if verdict == "skipped" else None))
 
-    def add_guards(self, tests: "Iterable[tuple[str, ModuleType | None, type | None]]") -> None:
-        """Counts the guards of tests that have ended as fixtures. It takes their ids, modules and classes."""
-        holders: dict[tuple[int, int], Guards] = {}
+    def add_guards(self, holders: "Iterable[tuple[str, ModuleType | None, type | None]]") -> None:
+        """Counts the guards of tests that have ended as fixtures. It takes their modules and classes, each with the id of a test."""
+        most = len(self.skipped) + GUARDS_MAX
         with suppress(Exception):  # a suite may leave Python in any state, and its verdicts stand
-            for name, module, kind in tests:
-                if name not in self._tests:
-                    continue
-                if (id(module), id(kind)) not in holders:
-                    holders[id(module), id(kind)] = Guards(module, kind)
-                address, _, params = name.partition("[")
-                holder, _, test = address.rpartition("::")
-                why = self._tests[name]
-                for guard in holders[id(module), id(kind)].of(test):
-                    if why is None or guard.reason in why:
-                        self._note("skip " + digest((guard, guard.bound and (holder, params))), why and guard.reason)
+            met = [one for name, module, kind in holders for one in self._guards_met(parts_of(name)[0], module, kind)]
+            for guard, holder, skipped in sorted(met, key=lambda one: one[0].bound):  # the others are more often met elsewhere
+                if not skipped or len(self.skipped) < most:
+                    self._note("skip " + digest((guard, guard.bound and holder)), guard.reason if skipped else None)
+
+    def _guards_met(self, holder: str, module: "ModuleType | None", kind: "type | None") -> "Iterator[tuple[Guard, str, bool]]":
+        if holder not in self._tests:
+            return
+        guards = Guards(module, kind)
+        for test, varies, why in self._tests.pop(holder):
+            for guard in guards.of(test):
+                if not (guard.bound and varies) and (why is None or guard.reason in why):
+                    yield guard, holder, why is not None
 
     def _note(self, key: str, reason: "str | None") -> None:
         if key and reason is None and len(self.set_up) < FIXTURES_MAX:

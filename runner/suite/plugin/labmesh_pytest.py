@@ -704,8 +704,8 @@ def main():
             code = 0  # all that it was to run skipped itself, or others run it
         plugin.end_unfinished()
         if part:
-            ran = (item for item in plugin.order.all if plugin.times[plugin.id_of(item)] and isinstance(item, pytest.Function))
-            fixtures.add_guards((plugin.id_of(item), item.module, item.cls) for item in ran)
+            one_of_each = {id(item.parent): item for item in plugin.order.all if isinstance(item, pytest.Function)}
+            fixtures.add_guards((plugin.id_of(item), item.module, item.cls) for item in one_of_each.values())
         for nodeid in plugin.silent:
             events.write("end", id=plugin.ids.get(nodeid, nodeid), verdict="skipped", seconds=0, text="a plugin, or a conftest.py, had it not run")
         if helpers.own.access(plan["coverage"], os.F_OK):
