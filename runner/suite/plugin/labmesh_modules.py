@@ -133,6 +133,8 @@ def load(file: str, starts: "list[str]") -> ModuleType:
         raise ImportError("%s is hidden by the package of the same name beside it: rename one of them" % file)
     name = "labmesh_%s_%d" % (name.replace(".", "_"), len(sys.modules))  # another file has that name
     spec = importlib.util.spec_from_file_location(name, path)
+    if spec is None or spec.loader is None:
+        raise ImportError("%s is no module of Python" % file)
     module = importlib.util.module_from_spec(spec)
     sys.modules[name] = module
     spec.loader.exec_module(module)

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from types import ModuleType
     from typing import Any
 
-    from _pytest.fixtures import FixtureDef, FixtureRequest
+    from _pytest.fixtures import FixtureDef, SubRequest
     from pytest import Config, Item, Parser, Session, TestReport
 
     from labmesh_events import Events
@@ -285,7 +285,7 @@ class Plugin:
             self.midway.update(before.listchain())
         self.item = item
 
-    def timed(self, fixture: "FixtureDef", request: "FixtureRequest") -> "Generator[None, Any, Any]":
+    def timed(self, fixture: "FixtureDef", request: "SubRequest") -> "Generator[None, Any, Any]":
         """Is around the set-up of a fixture that tests share, and has its tear-down timed too."""
         node = request.node
         holder, counts = self.holder_of(fixture, request)
@@ -306,7 +306,7 @@ class Plugin:
         fixture.addfinalizer(down)
         return took
 
-    def holder_of(self, fixture: "FixtureDef", request: "FixtureRequest") -> "tuple[str, bool]":
+    def holder_of(self, fixture: "FixtureDef", request: "SubRequest") -> "tuple[str, bool]":
         """Whose a fixture is that is set up now, and whether its time is that of the test at hand. One of the session that few
         tests use, or that has parameters, is work to share out like theirs: it is taken for one of their file."""
         varies = hasattr(request, "param")
@@ -325,20 +325,20 @@ class Plugin:
         if holder is None:
             vars(report)["labmesh_also"] = line and "\nin teardown: " + line
             return
-        report.labmesh_of = line
         self.stints = self.stints or stints(self.order.all)
         if self.stints.get((item, holder), 1) > 1:  # pytest alone sets it up as often, and has an error each time
-            report.labmesh_of = "%s, time %d\n" % (report.labmesh_of.rstrip("\n"), self.stints[item, holder])
+            line = "%s, time %d\n" % (line.rstrip("\n"), self.stints[item, holder])
         last = item  # after which pytest alone takes the fixture down, and whose mark alone can excuse it
         while last in self.successor and holder in self.successor[last].listchain():
             last = self.successor[last]
-        known = last is not item and "] of " not in report.labmesh_of  # one with parameters may go before
+        known = last is not item and "] of " not in line  # one with parameters may go before
         if last is not item and (report.failed or hasattr(report, "wasxfail")):
             report.__dict__.pop("wasxfail", None)
             report.outcome = "passed" if known and excuses(last) else "failed"
         own = judge(self.beside.get(item.nodeid, self.reports))[0]
         if own not in ("failed", "error") and (known or own != "passed"):
-            report.labmesh_of += "this test: %s%s\n" % (own, "; the last to share it: " + self.id_of(last) if known else "")
+            line += "this test: %s%s\n" % (own, "; the last to share it: " + self.id_of(last) if known else "")
+        vars(report)["labmesh_of"] = line
 
     def prepare(self, item):
         """Runs what a test depends on and did not run here. What happens is for the test."""
@@ -446,7 +446,7 @@ def hooks(pytest, plugin, typed, seat, needs, cover, machine):
             option.maxfail = most and most + session.testsfailed
 
         @pytest.hookimpl(hookwrapper=True, trylast=True)
-        def pytest_runtestloop(self, session: "Session") -> "Iterator[None]":
+        def pytest_runtestloop(self, session: "Session") -> "Generator[None, Any, None]":
             if plugin.plan.get("collect"):
                 plugin.events.write("collected")
                 session.items = []  # a loop of the suite's own may not look at --collect-only
@@ -492,7 +492,7 @@ def hooks(pytest, plugin, typed, seat, needs, cover, machine):
                 plugin.order.look(item)
 
         @pytest.hookimpl(hookwrapper=True)
-        def pytest_fixture_setup(self, fixturedef: "FixtureDef", request: "FixtureRequest") -> "Generator[None, Any, None]":
+        def pytest_fixture_setup(self, fixturedef: "FixtureDef", request: "SubRequest") -> "Generator[None, Any, None]":
             if fixturedef.scope == "function" or request.node is plugin.item:  # as with the scope of a class, outside of any
                 took = yield
             else:
@@ -623,7 +623,7 @@ def configuration(args: "list[str]", paths: "list[str]", here: str) -> "list[str
         from _pytest.config.findpaths import determine_setup
 
         known = inspect.signature(determine_setup).parameters
-        given = {"inifile": None, "args": paths, "rootdir_cmd_arg": None, "config": None, "invocation_dir": Path.cwd(), "override_ini": None}
+        given: dict[str, Any] = {"inifile": None, "args": paths, "rootdir_cmd_arg": None, "config": None, "invocation_dir": Path.cwd(), "override_ini": None}
         root, file = determine_setup(**{name: value for name, value in given.items() if name in known})[:2]
         if os.path.commonpath([here, str(root)]) == here:
             return []

@@ -5,6 +5,8 @@ import sys
 import unittest
 from _thread import get_ident
 from collections import Counter
+from unittest.case import _SubTest  # type: ignore[attr-defined]
+from unittest.util import strclass
 
 import labmesh_events as helpers
 from labmesh_discovery import Entry
@@ -80,7 +82,7 @@ class Result(unittest.TextTestResult):
         unexpected = [(test, UNEXPECTED) for test in self.unexpectedSuccesses]
         for verdict, tests in ("skipped", self.skipped), ("xfailed", self.expectedFailures), ("error", self.errors), ("failed", self.failures + unexpected):
             for test, why in tests:
-                test = test.test_case if isinstance(test, unittest.case._SubTest) else test
+                test = test.test_case if isinstance(test, _SubTest) else test
                 entry = self.entry_of(test)
                 name = entry.name if entry else self.by_id.get(test.id() if isinstance(test, unittest.TestCase) else "", [""])[0]
                 found[name] = verdict, "\n".join([*found.get(name, ())[1:], str(why)])
@@ -128,7 +130,7 @@ class Result(unittest.TextTestResult):
         self.file, self.by_id = entries[0].name.partition("::")[0], {}
         for entry in entries:
             with contextlib.suppress(Exception):  # an id of its own may need what is set up later
-                self.by_id.setdefault(entry.test().id(), []).append(entry.name)
+                self.by_id.setdefault(entry.test().id(), []).append(entry.name)  # type: ignore[union-attr]
 
     def take_in(self, test: unittest.TestCase) -> Entry:
         """Names a test that nobody has collected."""
@@ -211,7 +213,7 @@ class Result(unittest.TextTestResult):
         setUpClass (module.Class), and returns whether there are any. A function may make many classes of one name."""
         scope = what.partition(" (")[2][:-1]
         come = [entry for entry in self.tests if entry.name not in self.ended or (entry.name == self.open and not self.ran)]
-        first = next((entry.kind for entry in come if scope in (entry.kind.__module__, unittest.util.strclass(entry.kind))), None)
+        first = next((entry.kind for entry in come if scope in (entry.kind.__module__, strclass(entry.kind))), None)
         if first is None:
             return False
         if verdict == "skipped" and what.startswith("setUpClass"):
@@ -237,7 +239,7 @@ class Result(unittest.TextTestResult):
 
     def addSkip(self, test, reason):
         super().addSkip(test, reason)
-        if isinstance(test, unittest.case._SubTest):  # the test goes on
+        if isinstance(test, _SubTest):  # the test goes on
             self.say(test.test_case, "skipped", "%s: %s" % (test._subDescription(), reason), False)
             return
         if self.whose(test) is None:  # a class or a module

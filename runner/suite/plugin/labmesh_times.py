@@ -11,8 +11,8 @@ class Stopwatch:
     def __init__(self, clock: "Callable[[], float]") -> None:
         self.own = 0.0  # seconds of the test at hand
         self._clock, self._mark = clock, clock()
-        self._open = []  # what is set up or torn down now, the innermost last: its key, seconds so far, and whether they count for the test
-        self._took = {}  # seconds by key, of the time that took longest
+        self._open: list[list] = []  # what is set up or torn down now, the innermost last: its key, seconds so far, and whether they count for the test
+        self._took: dict[tuple[str, object], float] = {}  # seconds by key, of the time that took longest
 
     def lap(self) -> None:
         """Counts the time since the last lap."""
@@ -39,7 +39,7 @@ class Stopwatch:
 
     def setups(self) -> "dict[str, float]":
         """The seconds that each holder takes to set up and tear down."""
-        sums = {}
+        sums: dict[str, float] = {}
         for (holder, _), seconds in self._took.items():
             sums[holder] = round(sums.get(holder, 0) + seconds, 3)
         return {holder: seconds for holder, seconds in sums.items() if seconds}

@@ -161,11 +161,11 @@ class Suite(unittest.TestSuite):
 
     def _handleModuleFixture(self, test: unittest.TestCase, result: Result) -> None:
         with self.timed(self._next, "module", "up"):
-            super()._handleModuleFixture(test, result)
+            super()._handleModuleFixture(test, result)  # type: ignore[misc]
 
     def _handleClassSetUp(self, test: unittest.TestCase, result: Result) -> None:
         with self.timed(self._next, "class", "up"):
-            super()._handleClassSetUp(test, result)
+            super()._handleClassSetUp(test, result)  # type: ignore[misc]
         self._last = self._next
 
     def _tearDownPreviousClass(self, test, result):
@@ -190,9 +190,9 @@ def clean_up(result: Result) -> None:
     """Tears down the class and the module of a test that was interrupted, as unittest does when it stops at a failure."""
     if result.ran:
         plain, unheard = unittest.TestSuite(), unittest.TestResult()
-        unheard._previousTestClass = result._previousTestClass
-        plain._tearDownPreviousClass(None, unheard)
-        plain._handleModuleTearDown(unheard)
+        unheard._previousTestClass = result._previousTestClass  # type: ignore[attr-defined]
+        plain._tearDownPreviousClass(None, unheard)  # type: ignore[attr-defined]
+        plain._handleModuleTearDown(unheard)  # type: ignore[attr-defined]
 
 
 def main():
