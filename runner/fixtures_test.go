@@ -30,7 +30,7 @@ func TestAChunkNamesTheFixturesThatSkip(t *testing.T) {
 		skips = "    if not FREE: pytest.skip('no rig')\n"
 		tests = "def test_a(rig): pass\ndef test_b(rig): pass\n"
 		given = "@pytest.fixture\ndef rig(kind):\n" + skips + "@pytest.mark.parametrize('kind', ['x'])\ndef test_a(rig): pass\n"
-		base  = "class Rig(unittest.TestCase):\n    @classmethod\n    def setUpClass(cls):\n        if not FREE: raise unittest.SkipTest('no rig')\n"
+		base  = "class Rig(unittest.TestCase):\n    @classmethod\n    def setUpClass(cls):\n        if not FREE: raise unittest.SkipTest(str('no rig'))\n" // no guard
 		heirs = "class A(Rig):\n    def test_a(self): pass\nclass B(Rig):\n    def test_b(self): pass\n"
 		setUp = "class Rig(unittest.TestCase):\n    def setUp(self):\n        self.rig = FREE\n        if not self.rig: self.skipTest('no rig')\n"
 		own   = "    def test_a(self): pass\n    def test_b(self): pass\n"
