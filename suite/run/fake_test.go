@@ -53,6 +53,7 @@ type fakeMesh struct {
 // fakeMachine is how a worker is unlike others.
 type fakeMachine struct {
 	light     bool
+	host      string // "" for one of its own
 	hardware  []string
 	resources map[string]int
 	running   []api.WorkerTask
@@ -438,7 +439,7 @@ func (m *fakeMesh) Workers(context.Context) (list []api.WorkerSummary, err error
 		if m.dead[id] || time.Now().Before(m.machines[id].comes) {
 			status = "offline"
 		}
-		list = append(list, api.WorkerSummary{ID: id, Hostname: "host-" + string(id), Status: status, Slots: max(m.cores, 1), Running: m.machines[id].running, SlotsUsed: m.machines[id].used})
+		list = append(list, api.WorkerSummary{ID: id, Hostname: cmp.Or(m.machines[id].host, "host-"+string(id)), Status: status, Slots: max(m.cores, 1), Running: m.machines[id].running, SlotsUsed: m.machines[id].used})
 	}
 	return list, nil
 }
@@ -451,7 +452,7 @@ func (m *fakeMesh) Worker(_ context.Context, id labmesh.WorkerID) (api.Worker, e
 		delete(tools, "pytest")
 	}
 	return api.Worker{
-		WorkerSummary: api.WorkerSummary{ID: id, Node: labmesh.NodeID(id), Hostname: "host-" + string(id), Slots: max(m.cores, 1), Status: "active", Light: m.machines[id].light}, Kinds: labmesh.Kinds(), Resources: m.machines[id].resources,
+		WorkerSummary: api.WorkerSummary{ID: id, Node: labmesh.NodeID(id), Hostname: cmp.Or(m.machines[id].host, "host-"+string(id)), Slots: max(m.cores, 1), Status: "active", Light: m.machines[id].light}, Kinds: labmesh.Kinds(), Resources: m.machines[id].resources,
 		Full: labmesh.Capabilities{CPU: labmesh.CPU{Cores: m.cores}, Hardware: m.machines[id].hardware, Tools: tools, Sandboxes: []labmesh.Sandbox{labmesh.SandboxNoNetwork}},
 	}, nil
 }

@@ -180,8 +180,14 @@ func (f *fleet) taken(w *api.WorkerSummary) int {
 // kind is the same for workers with the same traits.
 func (f *fleet) kind(id labmesh.WorkerID) string { return strings.Join(f.fits[id].traits, ",") }
 
-// host is what people call a worker.
-func (f *fleet) host(id labmesh.WorkerID) string { return cmp.Or(f.fits[id].host, string(id)) }
+// host is what people call a worker: its machine, and its id where that has another worker for the suite.
+func (f *fleet) host(id labmesh.WorkerID) string {
+	name := f.fits[id].host
+	if name != "" && slices.ContainsFunc(f.usable, func(w suite.Worker) bool { return w.ID != id && f.fits[w.ID].host == name }) {
+		return name + " (" + string(id) + ")"
+	}
+	return cmp.Or(name, string(id))
+}
 
 // waits says why none of some chunks runs.
 func (f *fleet) waits(chunks map[labmesh.TaskID]*task) string {
