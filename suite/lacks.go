@@ -25,6 +25,8 @@ var (
 	cLack = regexp.MustCompile(`\.h(pp)?(: No such file|' file not found)|pkg-config|cannot find -l`)
 	// notThere has the name of a module or a program.
 	notThere = regexp.MustCompile(`No module named '([\w.]+)|No such file or directory: '([\w.+-]+)'|([\w.+-]+)(?:\\?": executable file|: command|:) not found`)
+	// noExtra is how a library says in its own words that it needs one.
+	noExtra = regexp.MustCompile(`^(Import|ModuleNotFound)Error: .*(?i:\b(install(ed)?|require[sd]|missing|not available))( |\.?$)|^[\w.]+: .*(?i:(pip|conda|please) install |is not installed)`)
 	// helps are those of them without which a sound test fails. Others, such as timeout, excuse nothing.
 	helps = regexp.MustCompile(`^(option (env|env_files|pythonpath|python_paths|django_settings_module|reruns)|mark (flaky|forked|freeze_time|django_db|vcr))$`)
 	// noPlugin is how pytest fails or skips a test for which it lacks a plugin, or is too old.
@@ -49,6 +51,7 @@ type want struct {
 	plugin bool   // of pytest
 	name   string // as in [List.Has]
 	top    string // the package of that, where it is a module
+	extra  string // the reason, where that asks to install something
 
 	// What the project asks for and the worker lacks. It need not be why the run has failed.
 	python  int    // at least this minor version
@@ -70,6 +73,8 @@ func wantOf(r Run) want {
 	if m := notThere.FindStringSubmatch(reason); m != nil {
 		w.name = strings.ToLower(strings.Join(m[1:], ""))
 		w.top, _, _ = strings.Cut(strings.ToLower(m[1]), ".")
+	} else if noExtra.MatchString(reason) && !strings.HasPrefix(reason, "AssertionError") {
+		w.extra = reason
 	}
 	for _, m := range notKnown.FindAllStringSubmatch(r.Message, -1) {
 		for name := range strings.SplitSeq(strings.ToLower(m[1]), ", ") {
@@ -108,6 +113,8 @@ func (m *machine) supplies(other *machine, w want) bool {
 		return larger(m.memory.Device, other.memory.Device)
 	case w.memory:
 		return larger(m.memory.Host, other.memory.Host)
+	case w.extra != "" && len(other.has) > 0 && (m.importsMore(other) || m.hasWord(other, w.extra)):
+		return true
 	}
 	suits := w.python > 0 && m.python >= w.python || slices.ContainsFunc(strings.Split(w.unknown, ", "), more)
 	return w.build || w.gpu && beyond(m.traits, other.traits) || w.plugin && m.plugsMore(other) || more(w.name) || more(w.top) ||

@@ -211,18 +211,22 @@ func (s *skips) stands(failed, last Run) bool {
 		s.q.meet(failed.Worker).exceeds(&s.q.meet(last.Worker).machine, last.Message)
 }
 
-// exceeds reports whether a machine has what another lacks: a trait, or what the reason of a skip names: a module, program, plugin,
-// newer Python or memory.
+// exceeds reports whether a machine has what another lacks: a trait, a module that the project imports, or what the reason of a skip
+// names: a module, program, plugin, newer Python or memory.
 func (m *machine) exceeds(other *machine, reason string) bool {
-	return beyond(m.traits, other.traits) || m.hasNamed(other, reason)
+	return beyond(m.traits, other.traits) || m.importsMore(other) || m.hasNamed(other, reason)
 }
 
-// hasNamed is that without the traits.
+// hasNamed is that by the reason alone.
 func (m *machine) hasNamed(other *machine, reason string) bool {
 	return other.python > 0 && m.python > other.python && namesPython.MatchString(reason) ||
 		(larger(m.memory.Host, other.memory.Host) || larger(m.memory.Device, other.memory.Device)) && namesMemory.MatchString(reason) ||
-		m.plugsMore(other) && noPlugin.MatchString(reason) ||
-		slices.ContainsFunc(word.FindAllString(strings.ToLower(reason), -1), func(name string) bool { return m.has[name] && !other.has[name] })
+		m.plugsMore(other) && noPlugin.MatchString(reason) || m.hasWord(other, reason)
+}
+
+// hasWord reports whether a word of a text is a module or program that a machine has, and another has not.
+func (m *machine) hasWord(other *machine, text string) bool {
+	return slices.ContainsFunc(word.FindAllString(strings.ToLower(text), -1), func(name string) bool { return m.has[name] && !other.has[name] })
 }
 
 // Had are the modules and programs that reasons of skips name, and that the worker which skipped has: something else is meant, as a

@@ -24,6 +24,10 @@ var (
 		`TypeError: ('(type|ABCMeta)' object is not subscriptable|unsupported operand type\(s\) for \|: '(type|[\w.]*GenericAlias)')`)
 	noDevice = regexp.MustCompile(`(?i)cuda|gpu|nvidia|nvml|rocm|\bmps\b|device|driver`)
 	noModule = regexp.MustCompile(`No module named '((\w+)[\w.]*)`)
+	noName   = regexp.MustCompile(`cannot import name '(\w+)' from (?:partially initialized module )?'((\w+)[\w.]*)`)
+	noFile   = regexp.MustCompile(`^FileNotFoundError: .*: '([^/'][^']*)'$`) // by a relative path
+	// badLibrary is the place of a SyntaxError in what is installed. The frames of a traceback also name a function.
+	badLibrary = regexp.MustCompile(`File "[^"]*-packages/[^"]*", line \d+\n`)
 )
 
 // WeighErrors sorts the errors in the lists of some workers. One is excused where another worker has done better; the others
@@ -62,11 +66,44 @@ func (l *List) excuses(e CollectError, of *List) bool {
 	if slices.ContainsFunc(l.Cases, func(c Case) bool { return c.File == e.File && c.skippedFile() }) {
 		return false // its cases there are those of a linter, which imports nothing
 	}
+	if l.evades(e, of) {
+		return false
+	}
 	below := func(file string) bool { return within(file, e.File) }
 	has := func(skipped bool) bool {
 		return slices.ContainsFunc(l.Cases, func(c Case) bool { return (c.Skipped != "") == skipped && below(c.File) })
 	}
 	return has(false) || !has(true) && slices.ContainsFunc(l.Files, below)
+}
+
+// evades reports whether a worker seems to be without the error of another only since it has not come that far: a project may import
+// some of its code only where there is a module or a device for it.
+func (l *List) evades(e CollectError, of *List) bool {
+	reason, newer := junit.Reason(e.Message), l.Python() > of.Python()
+	if strings.HasPrefix(reason, "SyntaxError") {
+		return l.Python() > 0 && !newer && !badLibrary.MatchString(e.Message)
+	}
+	if !of.hasMore(l) {
+		return false
+	}
+	has := func(name string) bool { return slices.Contains(l.Has, strings.ToLower(name)) }
+	otherVersion := func(library string) bool {
+		ofProject := !slices.Contains(of.Imports, strings.ToLower(library)) && !strings.Contains(e.Message, "-packages/")
+		return has(library) && (!ofProject || newer)
+	}
+	if m := noFile.FindStringSubmatch(reason); m != nil {
+		return !has(m[1]) // a program
+	}
+	if m := noModule.FindStringSubmatch(reason); m != nil {
+		return !has(m[1]) && !otherVersion(m[2])
+	}
+	m := noName.FindStringSubmatch(reason)
+	return m != nil && !has(m[2]+"."+m[1]) && !otherVersion(m[3]) && !l.hasMore(of) // else that may define the name
+}
+
+// hasMore reports whether a worker has a device, or a module that the project imports, which another lacks.
+func (l *List) hasMore(than *List) bool {
+	return len(than.Has) > 0 && (beyond(l.Devices, than.Devices) || beyond(l.Imports, than.Imports))
 }
 
 // Fails reports whether a worker could not collect a file, or what holds it.

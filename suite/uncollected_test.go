@@ -1,6 +1,8 @@
 package suite_test
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/labmesh/labmesh/suite"
@@ -60,6 +62,47 @@ func TestTheWordsOfGoExcuseGoAlone(t *testing.T) {
 		lists := []suite.List{{By: "w1", Errors: []suite.CollectError{{Message: message}}}, {By: "w2", Cases: casesOf("a")}}
 		if stand, _ := suite.WeighErrors(lists); len(stand) != want {
 			t.Errorf("%q: %d stand, want %d", message, len(stand), want)
+		}
+	}
+}
+
+// TestAWorkerThatHasNotComeToAnErrorExcusesNothing: a project may import some of its code only where there is NumPy.
+func TestAWorkerThatHasNotComeToAnErrorExcusesNothing(t *testing.T) {
+	t.Parallel()
+	const (
+		misspelt, ofLibrary = "ImportError: cannot import name 'spead' from 'app.fast' (app/fast.py)", "ImportError: cannot import name 'Loader' from 'yaml'"
+		syntax, inLibrary   = "E     File \"app/fast.py\", line 3\nE   SyntaxError: invalid syntax", "E     File \"/env/site-packages/a.py\", line 3\nE   SyntaxError: invalid syntax"
+		noFile              = "FileNotFoundError: [Errno 2] No such file or directory: "
+	)
+	for name, c := range map[string]struct {
+		message, has string // of the other worker, which imports what it has
+		stands       bool
+	}{
+		"a name of the project":               {misspelt, "python 3.11,yaml", true},
+		"whose module it has too":             {misspelt, "python 3.11,yaml,numpy", false},
+		"or another that may define it":       {misspelt, "python 3.11,torch", false},
+		"or which it has compiled":            {misspelt, "python 3.11,app.fast.spead", false},
+		"a name of a library":                 {ofLibrary, "python 3.11,yaml", false},
+		"of one that it lacks":                {ofLibrary, "python 3.11", true},
+		"a module of the project":             {"ModuleNotFoundError: No module named 'app.fats'", "python 3.11,app", true},
+		"a module of a library":               {"ModuleNotFoundError: No module named 'yaml.cyaml'", "python 3.11,yaml", false},
+		"a module of a newer Python":          {"ModuleNotFoundError: No module named 'app.new'", "python 3.12,app", false},
+		"a file of the project":               {noFile + "'data/table.npy'", "python 3.11", true},
+		"a file of the machine":               {noFile + "'/data/table.npy'", "python 3.11", false},
+		"a program":                           {noFile + "'ffmpeg'", "python 3.11,ffmpeg", false},
+		"syntax":                              {syntax, "python 3.11,yaml,numpy", true},
+		"of a newer Python":                   {syntax, "python 3.12", false},
+		"in a library":                        {inLibrary, "python 3.11,yaml", false},
+		"below the frames of the test runner": {"  File \"/env/site-packages/a.py\", line 3, in load\n" + syntax, "python 3.11", true},
+	} {
+		has := strings.Split(c.has, ",")
+		imports := slices.DeleteFunc(slices.Clone(has), func(name string) bool { return !slices.Contains([]string{"numpy", "yaml", "torch"}, name) })
+		lists := []suite.List{
+			{By: "one", Has: []string{"python 3.11", "app", "numpy", "yaml"}, Imports: []string{"numpy", "yaml"}, Errors: []suite.CollectError{{File: "f.py", Message: c.message}}},
+			{By: "other", Has: has, Imports: imports, Cases: casesOf("a")},
+		}
+		if stand, _ := suite.WeighErrors(lists); (len(stand) > 0) != c.stands {
+			t.Errorf("%s: %v stand", name, stand)
 		}
 	}
 }

@@ -17,6 +17,7 @@ type List struct {
 	Errors   []CollectError
 	Files    []string // that it has imported, or tried to
 	Has      []string // names of the modules and programs of the machine, in small letters
+	Imports  []string // those of them that the project imports
 	Unrun    []string // some ids of what pytest would run, and unittest does not
 }
 
@@ -34,6 +35,7 @@ type machine struct {
 	memory  Memory
 	has     map[string]bool // see [List.Has]
 	python  int             // see [List.Python]
+	imports []string        // see [List.Imports]
 	plugins []string
 	self    listers // empty until its list is known
 	like    listers // itself; until then those with the same traits
@@ -46,6 +48,11 @@ func (m *machine) platform() string {
 		return ""
 	}
 	return m.traits[0]
+}
+
+// importsMore reports whether a machine has a module for the project that another is known to lack.
+func (m *machine) importsMore(other *machine) bool {
+	return len(other.has) > 0 && beyond(m.imports, other.imports)
 }
 
 // where is what is known of the workers for one case.

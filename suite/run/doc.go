@@ -82,6 +82,8 @@ type Tests struct {
 	// TestFiles is how many files with tests there are, as far as is known; one with many counts as several. Where there are some, workers begin
 	// with a part of the suite each, and the first of them to know them says which cases there are.
 	TestFiles int `json:"test_files,omitempty"`
+	// Imports are the modules of Python that the project seems to import from others, in small letters. Workers are compared by them.
+	Imports []string `json:"imports,omitempty"`
 	// Outputs says that what tests write or cover is wanted. A chunk that breaks off loses that, so its tests run again, except for failures that count.
 	Outputs bool `json:"outputs,omitempty"`
 }

@@ -103,3 +103,58 @@ func TestTheOnlyWorkerCollectsAgainAfterItMadeWay(t *testing.T) {
 		})
 	}
 }
+
+func TestWorkersWithUnlikeModulesOfTheProject(t *testing.T) {
+	t.Parallel()
+	const id, extra = "test_a.py::test_a", "E   ImportError: To read settings, install app[files]"
+	fails := func(message string) fakeMachine { return fakeMachine{lacks: map[string]string{id: message}} }
+	skips := fakeMachine{skips: map[string]string{id: "no fast path"}}
+	for name, c := range map[string]struct {
+		first     fakeMachine
+		secondHas string
+		passed    int
+	}{
+		"a skip that names no module":  {skips, "yaml", 1},
+		"beside one that is not used":  {skips, "torch", 0},
+		"an extra":                     {fails(extra), "yaml", 1},
+		"that nobody has":              {fails(extra), "torch", 0},
+		"that a library names":         {fails("E   ImportError: Missing optional dependency 'openpyxl'."), "openpyxl", 1},
+		"by an error of its own":       {fails("E   app.Unsupported: pip install app[files]"), "yaml", 1},
+		"a test of such a message":     {fails("E   AssertionError: no hint to pip install it"), "yaml", 0},
+		"an import that is just wrong": {fails("E   ImportError: cannot import name 'require' from 'app'"), "yaml", 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newFake("w1", "w2")
+			m.also = map[labmesh.WorkerID]string{"w1": line(id, `,"has":["python 3.11"]`), "w2": line(id, fmt.Sprintf(`,"has":["python 3.11",%q]`, c.secondHas))}
+			m.machines = map[labmesh.WorkerID]fakeMachine{"w1": c.first}
+			cfg := config(m)
+			cfg.TestFiles, cfg.Imports = 1, []string{"yaml"}
+			if rep := within(t, m, cfg); rep.Counts.Passed != c.passed || rep.Counts.Done() != 1 {
+				t.Errorf("%s: %+v", name, rep.Counts)
+			}
+		})
+	}
+}
+
+func TestAWorkerThatPassesTestsWithoutAModuleIsNamed(t *testing.T) {
+	t.Parallel()
+	const id = "test_a.py::test_a"
+	for name, c := range map[string]struct{ first, second, host, says string }{
+		"it lacks one":    {`"python 3.11"`, `"python 3.11","yaml"`, "", `less on host-w1, which lacks "yaml", than they would on host-w2;`},
+		"on one machine":  {`"python 3.11"`, `"python 3.11","yaml"`, "box", `less on box (w1), which lacks "yaml", than they would on box (w2);`},
+		"and ran no test": {`"python 3.11","yaml"`, `"python 3.11"`, "", ""},
+		"one never used":  {`"python 3.11"`, `"python 3.11","torch"`, "", ""},
+		"of a new Python": {`"python 3.10"`, `"python 3.11","tomllib"`, "", ""},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newFake("w1", "w2")
+			m.also = map[labmesh.WorkerID]string{"w1": line(id, `,"has":[`+c.first+"]"), "w2": line(id, `,"has":[`+c.second+"]")}
+			m.machines = map[labmesh.WorkerID]fakeMachine{"w1": {host: c.host}, "w2": {host: c.host}}
+			cfg, said := config(m), ""
+			cfg.TestFiles, cfg.Imports, cfg.Note = 1, []string{"tomllib", "yaml"}, func(format string, args ...any) { said += fmt.Sprintf(format, args...) }
+			if within(t, m, cfg); !strings.Contains(said, c.says) || c.says == "" && said != "" {
+				t.Errorf("%s: %q", name, said)
+			}
+		})
+	}
+}

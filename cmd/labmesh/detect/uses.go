@@ -47,6 +47,7 @@ type Uses struct {
 	Variables []Use
 	Paths     []Use    // that are there, from the root; some may lead out of it
 	Lists     []string // files of tests in Python that list a directory
+	Modules   []string // of Python, that are imported and not of the project
 	Git       string   // a file that asks for the repository; "" where none does
 	Visible   bool     // they may pass over all files where a directory above the project is hidden
 }
@@ -61,11 +62,13 @@ type reader struct {
 // Uses reads the tests of the project, and the sources that they may run.
 func (p *Suite) Uses() Uses {
 	r, loose := reader{root: p.Root, seen: map[string]bool{}}, reader{root: p.Root, seen: map[string]bool{}} // each has its own bound
+	imports := modules{root: p.Root, named: map[string]bool{}, own: map[string]bool{}}
 	for file := range p.files() {
 		switch {
 		case !p.speaks(file):
 		case ofTests.MatchString(file):
 			text := head(filepath.Join(p.Root, file))
+			imports.read(file, text)
 			if r.test(file, text); surelyOfTests.MatchString(file) {
 				loose.fileNames(file, text)
 			}
@@ -73,9 +76,14 @@ func (p *Suite) Uses() Uses {
 				r.Lists = append(r.Lists, file)
 			}
 		case p.Framework == suiterun.Go || path.Ext(file) == ".py" && isFile(filepath.Join(p.Root, path.Dir(file), "__init__.py")):
-			r.source(file, head(filepath.Join(p.Root, file)), true)
+			text := head(filepath.Join(p.Root, file))
+			imports.read(file, text)
+			r.source(file, text, true)
+		case path.Ext(file) == ".py":
+			imports.loose = append(imports.loose, file)
 		}
 	}
+	r.Modules = imports.foreign()
 	for _, script := range r.Paths {
 		if ext := path.Ext(script.Name); filepath.IsLocal(script.Name) && (ext == ".sh" || ext == ".py" || ext == "") {
 			r.source(script.Name, head(filepath.Join(p.Root, script.Name)), false)
