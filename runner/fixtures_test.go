@@ -30,11 +30,12 @@ func TestAChunkNamesTheFixturesThatSkip(t *testing.T) {
 		skips = "    if not FREE: pytest.skip('no rig')\n"
 		tests = "def test_a(rig): pass\ndef test_b(rig): pass\n"
 		given = "@pytest.fixture\ndef rig(kind):\n" + skips + "@pytest.mark.parametrize('kind', ['x'])\ndef test_a(rig): pass\n"
-		base  = "class Rig(unittest.TestCase):\n    @classmethod\n    def setUpClass(cls):\n        if not FREE: raise unittest.SkipTest(str('no rig'))\n" // no guard
+		base  = "class Rig(unittest.TestCase):\n    @classmethod\n    def setUpClass(cls):\n        if not FREE: raise getattr(unittest, 'SkipTest')('no rig')\n" // no guard
 		heirs = "class A(Rig):\n    def test_a(self): pass\nclass B(Rig):\n    def test_b(self): pass\n"
 		setUp = "class Rig(unittest.TestCase):\n    def setUp(self):\n        self.rig = FREE\n        if not self.rig: self.skipTest('no rig')\n"
 		own   = "    def test_a(self): pass\n    def test_b(self): pass\n"
 		tries = "    try: 1 / FREE\n    except ArithmeticError as e: pytest.skip(f'no rig {e}')\n"
+		asks  = "    if not FREE: pytest.skip(WHY)\n"
 		kinds = "@pytest.mark.parametrize('kind', 'xy')\ndef test_a(kind):\n"
 	)
 	after := func(step string) string { return strings.Replace(setUp, "self.rig =", step+"; self.rig =", 1) }
@@ -64,6 +65,8 @@ func TestAChunkNamesTheFixturesThatSkip(t *testing.T) {
 		"another condition":     {suite.Pytest, "def test_a():\n    if not pytest: pytest.skip('no rig')\ndef test_b():\n" + skips, "test_a", "test_b", false},
 		"another reason":        {suite.Pytest, "def test_a():\n" + skips + "@pytest.mark.skip('later')\ndef test_b():\n" + skips, "test_a", "test_b", false},
 		"it has not run":        {suite.Pytest, "@pytest.mark.xfail(run=False)\ndef test_a():\n" + skips + "def test_b():\n" + skips, "test_a", "test_b", false},
+		"a reason that is made": {suite.Pytest, "WHY = 'no rig'\ndef test_a():\n" + asks + "def test_b():\n" + asks, "test_a", "test_b", true},
+		"after one that is not": {suite.Pytest, "from rigs import need\ndef other():\n" + asks + "def test_a(): other()\ndef test_b(): need(); other()\n", "test_a", "test_b", false},
 		"for all parameters":    {suite.Pytest, kinds + skips + "    assert kind\n", "test_a[x]", "test_a[y]", true},
 		"by its parameter":      {suite.Pytest, kinds + "    if kind == 'y': pytest.skip('no rig')\n", "test_a[x]", "test_a[y]", false},
 		"a helper":              {suite.Pytest, "from rigs import need\ndef test_a(): need()\ndef test_b(): print(); need()\n", "test_a", "test_b", true},
@@ -119,5 +122,30 @@ func TestManyGuardsLeaveRoomForFixtures(t *testing.T) {
 	said := fixturesOf(t, runChunk(t, map[string]string{"test_a.py": text}, suite.Config{Framework: suite.Pytest, Cases: cases}))
 	if len(said.SetUp) != 1 || len(said.SkippedBy) == 0 {
 		t.Errorf("%+v", said)
+	}
+}
+
+// TestAGuardWithoutAKnownReasonHasThatOfItsTests, unless it has let one pass.
+func TestAGuardWithoutAKnownReasonHasThatOfItsTests(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const text = `import pytest
+rigs = []
+def need():
+    if rigs: pytest.skip(rigs[-1])
+def test_a(): rigs.append("no rig: 1"); need()
+def test_b(): rigs.append("no rig: 2"); need()
+def test_c(): rigs.clear(); need()
+def test_other(): pass
+`
+	for tests, want := range map[string][]string{"a": {"no rig: 1"}, "ab": {""}, "abc": nil} {
+		var cases []string
+		for _, name := range tests {
+			cases = append(cases, "test_a.py::test_"+string(name))
+		}
+		said := fixturesOf(t, runChunk(t, map[string]string{"test_a.py": text}, suite.Config{Framework: suite.Pytest, Cases: cases}))
+		if got := slices.Collect(maps.Values(said.SkippedBy)); !slices.Equal(got, want) {
+			t.Errorf("%s: %q", tests, got)
+		}
 	}
 }

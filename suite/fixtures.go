@@ -27,7 +27,7 @@ func RunSkipsAgain(q *Queue, told func() []Fixtures) (again int) {
 	q.skips.uncompared = false
 	able, parts := q.skips.ableElsewhere(told()), partsOf(q.verdicts.items)
 	for _, it := range q.verdicts.items {
-		if it.Verdict != labmesh.TestSkipped || it.strange || it.Case.Skipped != "" {
+		if it.Verdict != labmesh.TestSkipped || it.strange || it.Case.Skipped != "" || it.Case.Marked {
 			continue
 		}
 		if workers, may := q.skips.mayRunAlone(it, able[it.Last().Task], parts); may {
@@ -46,7 +46,7 @@ func (s *skips) mayRunAlone(it *item, able []elsewhere, ran parts) (workers list
 	if at := slices.IndexFunc(able, func(a elsewhere) bool { return strings.Contains(last.Message, a.reason) }); at >= 0 {
 		return able[at].workers, true
 	}
-	return s.q.meet(last.Worker).self, !it.Case.Marked && ran.beside(last.Task) && junit.TriedInVain(last.Message)
+	return s.q.meet(last.Worker).self, ran.beside(last.Task) && junit.TriedInVain(last.Message)
 }
 
 // withChain is a case with those that it may build on, or that build on it. Those that have failed keep that verdict.

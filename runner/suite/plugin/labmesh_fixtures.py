@@ -77,18 +77,23 @@ class Fixtures:
         most = len(self.skipped) + GUARDS_MAX
         with suppress(Exception):  # a suite may leave Python in any state, and its verdicts stand
             met = [one for name, module, kind in holders for one in self._guards_met(parts_of(name)[0], module, kind)]
-            for guard, holder, skipped in sorted(met, key=lambda one: one[0].bound):  # the others are more often met elsewhere
-                if not skipped or len(self.skipped) < most:
-                    self._note("skip " + digest((guard, guard.bound and holder)), guard.reason if skipped else None)
+            for guard, holder, why in sorted(met, key=lambda one: (one[2] is not None, one[0].bound)):  # unbound ones are more often met elsewhere
+                key = "skip " + digest((guard, guard.bound and holder))
+                if why is None:
+                    self._note(key, None)
+                elif (key in self.skipped or len(self.skipped) < most) and (guard.reason or key not in self.set_up):  # else another cause is likelier
+                    self._note(key, guard.reason or (why if self.skipped.get(key) in (None, why.strip()) else ""))  # "" fits each skip
 
-    def _guards_met(self, holder: str, module: "ModuleType | None", kind: "type | None") -> "Iterator[tuple[Guard, str, bool]]":
+    def _guards_met(self, holder: str, module: "ModuleType | None", kind: "type | None") -> "Iterator[tuple[Guard, str, str | None]]":
+        """The guards that have let a test pass, and those that may have skipped one, with its reason."""
         if holder not in self._tests:
             return
         guards = Guards(module, kind)
         for test, varies, why in self._tests.pop(holder):
-            for guard in guards.of(test):
-                if not (guard.bound and varies) and (why is None or guard.reason in why):
-                    yield guard, holder, why is not None
+            met = guards.of(test)
+            if why is not None:
+                met = [one for one in met if one.reason and one.reason in why] or [one for one in met if not one.reason]
+            yield from ((guard, holder, why) for guard in met if not (guard.bound and varies))
 
     def _note(self, key: str, reason: "str | None") -> None:
         if key and reason is None and len(self.set_up) < FIXTURES_MAX:

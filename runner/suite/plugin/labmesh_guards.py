@@ -23,7 +23,7 @@ DEPTH_MAX = 3  # helpers and decorators around a guard
 LIBRARY = os.path.dirname(os.__file__)
 FIELD = re.compile("[%{]")  # of a format
 
-# code is the names and constants up to the call, and reason how its text begins. A bound one has looked at self or at a fixture.
+# code is the names and constants up to the call, and reason how its text begins, if that is known. A bound one has looked at self or at a fixture.
 Guard = namedtuple("Guard", "code reason bound")
 Step = namedtuple("Step", "op value")
 
@@ -112,7 +112,6 @@ def guards_in(function: FunctionType, called: "dict[str, list[Guard]]", has_fixt
             bound = bound or step.value in given and after.op != "set" and after.value not in own
         elif step.op == "name" and step.value in SKIPS:
             reason = FIELD.split(after.value)[0].strip() if after.op == "constant" and isinstance(after.value, str) else ""
-            if reason:
-                yield Guard([one.value for one in steps[:at] if one.op != "variable"], reason, bound)
+            yield Guard([one.value for one in steps[:at] if one.op != "variable"], reason, bound)
         elif step.op == "name":
             yield from (guard._replace(bound=bound or guard.bound) for guard in called.get(step.value, ()))
