@@ -144,3 +144,14 @@ func TestAFailureSaysWhatItsWorkerLacks(t *testing.T) {
 		t.Errorf("the reason is %q", got)
 	}
 }
+
+func TestAnExpectedFailureNamesTheModuleThatItLacked(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const text = "import pytest\npytestmark = pytest.mark.xfail(reason='later')\ndef test_a(): import nowhere\ndef test_b(): assert 0\n"
+	c := runChunk(t, map[string]string{"test_a.py": text}, suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_a test_a.py::test_b")})
+	c.want(t, "test_a.py::test_a", labmesh.TestXFailed, "later\nModuleNotFoundError: No module named 'nowhere'")
+	if message := c.cases["test_a.py::test_b"].Message; message != "later" {
+		t.Errorf("%q", message)
+	}
+}

@@ -24,7 +24,10 @@ var (
 	// cLack is a header or a library that is missing.
 	cLack = regexp.MustCompile(`\.h(pp)?(: No such file|' file not found)|pkg-config|cannot find -l`)
 	// notThere has the name of a module or a program.
-	notThere = regexp.MustCompile(`No module named '([\w.]+)|No such file or directory: '([\w.+-]+)'|([\w.+-]+)(?:\\?": executable file|: command|:) not found`)
+	notThere = regexp.MustCompile(`No module named '([\w.]+)|No such file or directory: '([\w.+-]+)'|([\w.+-]+)(?:\\?": executable file|: command|:) not found|` +
+		`No package metadata was found for ([\w.-]+)`)
+	// childLacks has a module that a Python which the test has started did not find.
+	childLacks = regexp.MustCompile(`ModuleNotFoundError: No module named \\?'([\w.]+)`)
 	// noExtra is how a library says in its own words that it needs one.
 	noExtra = regexp.MustCompile(`^(Import|ModuleNotFound)Error: .*(?i:\b(install(ed)?|require[sd]|missing|not available))( |\.?$)|^[\w.]+: .*(?i:(pip|conda|please) install |is not installed)`)
 	// helps are those of them without which a sound test fails. Others, such as timeout, excuse nothing.
@@ -70,8 +73,15 @@ func wantOf(r Run) want {
 	}
 	reason := junit.Reason(r.Message)
 	w := want{python: pythonWanted(r.Message), gpu: noGPU.MatchString(reason), plugin: noPlugin.MatchString(reason)}
-	if m := notThere.FindStringSubmatch(reason); m != nil {
+	m := notThere.FindStringSubmatch(reason)
+	if m == nil && (strings.Contains(reason, "CalledProcessError") || strings.Contains(r.Message, " = CompletedProcess(")) {
+		m = childLacks.FindStringSubmatch(r.Message)
+	}
+	if m != nil {
 		w.name = strings.ToLower(strings.Join(m[1:], ""))
+		if strings.HasPrefix(m[0], "No package") {
+			w.name = strings.NewReplacer("-", "_", ".", "_").Replace(w.name) // as its directory is called
+		}
 		w.top, _, _ = strings.Cut(strings.ToLower(m[1]), ".")
 	} else if noExtra.MatchString(reason) && !strings.HasPrefix(reason, "AssertionError") {
 		w.extra = reason

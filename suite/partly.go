@@ -46,7 +46,11 @@ func (u undone) of(run Run) string {
 
 // completes reports whether a machine may do what a run has left undone on another.
 func (m *machine) completes(other *machine, it *item, r Run) bool {
-	return it.excused&m.self == 0 && (m.hasNamed(other, r.undone) || beyond(m.traits, other.traits) && namesMachine.MatchString(r.undone))
+	if lacked := noModule.FindStringSubmatch(r.undone); lacked != nil && m.hasWord(other, lacked[2]) {
+		return true // a mark may expect another error
+	}
+	return it.excused&m.self == 0 && (m.hasNamed(other, r.undone) || r.Framework == "pytest" && m.importsMore(other) ||
+		beyond(m.traits, other.traits) && namesMachine.MatchString(r.undone))
 }
 
 // ranElsewhere takes in that a Go subtest comes again in another chunk, and reports whether the earlier run stays: it does where

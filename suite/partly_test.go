@@ -26,19 +26,24 @@ func TestWhatWasDoneInPartRunsWhereItMayDoMore(t *testing.T) {
 	for name, c := range map[string]struct {
 		framework, cpu, gpu, want string
 		one                       suite.Case
+		imports                   []string
 	}{
-		"it fails there":    {cpu: half, gpu: "T/a passed; T/b failed; T failed", want: "T failed; T/a passed; T/b failed"},
-		"each has its part": {cpu: half, gpu: "T/a skipped; T/b passed; T passed", want: "T passed; T/a passed; T/b passed"},
-		"all is skipped":    {cpu: half, gpu: "T skipped", want: "T passed; T/a passed; T/b skipped"},
-		"it skips again":    {cpu: half, gpu: half, want: "T passed; T/a passed; T/b skipped"},
-		"by its name":       {cpu: "T/cuda skipped; T passed", gpu: "T/cuda passed; T passed", want: "T passed; T/cuda passed"},
-		"a program":         {cpu: "T/a skipped no zstd here; T passed", gpu: "T/a passed; T passed", want: "T passed; T/a passed"},
-		"another reason":    {cpu: "T/a skipped not written yet; T passed", want: "T passed; T/a skipped"},
-		"it has failed":     {cpu: "T/a skipped no GPU; T failed", want: "T failed; T/a skipped"},
-		"in a chain":        {cpu: half, one: suite.Case{Signs: suite.Signs{Chained: true}}, want: "T passed; T/a passed; T/b skipped"},
-		"pytest.xfail":      {framework: "pytest", cpu: "T xfailed needs CUDA", gpu: "T failed", want: "T failed"},
-		"a known fault":     {framework: "pytest", cpu: "T xfailed rounds wrongly", want: "T xfailed"},
-		"a mark on both":    {framework: "pytest", cpu: "T xfailed wrong on the GPU", one: suite.Case{Excused: true}, want: "T xfailed"},
+		"it fails there":      {cpu: half, gpu: "T/a passed; T/b failed; T failed", want: "T failed; T/a passed; T/b failed"},
+		"each has its part":   {cpu: half, gpu: "T/a skipped; T/b passed; T passed", want: "T passed; T/a passed; T/b passed"},
+		"all is skipped":      {cpu: half, gpu: "T skipped", want: "T passed; T/a passed; T/b skipped"},
+		"it skips again":      {cpu: half, gpu: half, want: "T passed; T/a passed; T/b skipped"},
+		"by its name":         {cpu: "T/cuda skipped; T passed", gpu: "T/cuda passed; T passed", want: "T passed; T/cuda passed"},
+		"a program":           {cpu: "T/a skipped no zstd here; T passed", gpu: "T/a passed; T passed", want: "T passed; T/a passed"},
+		"another reason":      {cpu: "T/a skipped not written yet; T passed", want: "T passed; T/a skipped"},
+		"it has failed":       {cpu: "T/a skipped no GPU; T failed", want: "T failed; T/a skipped"},
+		"in a chain":          {cpu: half, one: suite.Case{Signs: suite.Signs{Chained: true}}, want: "T passed; T/a passed; T/b skipped"},
+		"pytest.xfail":        {framework: "pytest", cpu: "T xfailed needs CUDA", gpu: "T failed", want: "T failed"},
+		"a known fault":       {framework: "pytest", cpu: "T xfailed rounds wrongly", want: "T xfailed"},
+		"a mark on both":      {framework: "pytest", cpu: "T xfailed wrong on the GPU", one: suite.Case{Excused: true}, want: "T xfailed"},
+		"that a module meets": {framework: "pytest", cpu: "T xfailed later\nModuleNotFoundError: No module named 'zstd.c'", gpu: "T failed", one: suite.Case{Excused: true}, want: "T failed"},
+		"which nobody has":    {framework: "pytest", cpu: "T xfailed later\nModuleNotFoundError: No module named 'lz4'", one: suite.Case{Excused: true}, want: "T xfailed"},
+		"more imports":        {framework: "pytest", cpu: "T xfailed no backend", gpu: "T failed", imports: []string{"zstd"}, want: "T failed"},
+		"for a decorator":     {framework: "unittest", cpu: "T xfailed no backend", imports: []string{"zstd"}, want: "T xfailed"},
 	} {
 		for _, resumed := range []bool{false, true} {
 			c.one.ID, c.one.File, c.one.Name = "f::T", "f", "T"
@@ -60,7 +65,7 @@ func TestWhatWasDoneInPartRunsWhereItMayDoMore(t *testing.T) {
 			run("cpu", c.cpu)
 			q.SetWorkers([]suite.Worker{cpu, gpu})
 			q.Listed(suite.List{By: "cpu", Cases: []suite.Case{c.one}, Has: []string{"go"}})
-			if q.Listed(suite.List{By: "gpu", Cases: []suite.Case{c.one}, Has: []string{"go", "zstd"}}); c.gpu != "" {
+			if q.Listed(suite.List{By: "gpu", Cases: []suite.Case{c.one}, Has: []string{"go", "zstd"}, Imports: c.imports}); c.gpu != "" {
 				run("gpu", c.gpu)
 			}
 			orders := q.Next(start)

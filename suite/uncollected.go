@@ -17,7 +17,7 @@ type CollectError struct {
 
 // How it reads that a machine lacks a module, a library, a file, a free port or lock, memory, a device, a platform, a plugin, or a newer Python, pytest or Go.
 var (
-	lack = regexp.MustCompile(`\b(Import|ModuleNotFound|FileNotFound|Syntax)Error:|cannot open shared object|Address already in use|unrecognized arguments|Missing required plugins|` +
+	lack = regexp.MustCompile(`\b(Import|(Module|Package|File)NotFound|Syntax)Error:|cannot open shared object|Address already in use|unrecognized arguments|Missing required plugins|` +
 		`(BlockingIO|Memory)Error\b|[Dd]evice or resource busy|could not be acquired|ould not (exclusively|set) lock|nable to lock file|` +
 		`ERROR: (not found:|found no collectors)|build constraints exclude|there is no such test in|requires go >=|` +
 		`'minversion' requires|Unknown config option|Unknown pytest\.mark\.|not found in .markers. configuration|PluginValidationError|invalid module name|module 'pytest' has no attribute|` +

@@ -32,6 +32,7 @@ func TestAnErrorOfOneMachineStandsUnlessItLacksSomething(t *testing.T) {
 		"one that nobody has":         {file, fault + old, suite.List{Cases: runs, Has: []string{"python 3.9"}}, 1},
 		"newer annotations":           {file, "TypeError: 'type' object is not subscriptable", suite.List{Cases: runs}, 0},
 		"a plugin":                    {file, "'timeout' not found in `markers` configuration option", suite.List{Cases: runs}, 0},
+		"the version of a package":    {file, "importlib.metadata.PackageNotFoundError: No package metadata was found for app", suite.List{Cases: runs}, 0},
 		"a free port":                 {"", "OSError: [Errno 98] Address already in use", suite.List{Cases: runs}, 0},
 		"a free lock":                 {"", "E   BlockingIOError: [Errno 11] Resource temporarily unavailable", suite.List{Cases: runs}, 0},
 		"a free database":             {file, `IO Error: Could not set lock on file "/data/a.db"`, suite.List{Cases: runs}, 0},

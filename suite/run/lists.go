@@ -188,16 +188,18 @@ func (o *others) notePythons(results []suite.Result) {
 	}
 }
 
-// noteImports names a worker on which tests have passed without modules that another one with its Python has. They may have taken
+// noteImports names a worker on which tests have run without modules that another one with its Python has. They may have taken
 // another way through the project there.
 func (o *others) noteImports(results []suite.Result) {
 	const most = 5
 	for _, l := range o.lists {
-		passed := func(r suite.Result) bool { return r.Verdict == labmesh.TestPassed && r.Last().Worker == l.By }
+		ran := func(r suite.Result) bool {
+			return (r.Verdict == labmesh.TestPassed || r.Bad()) && r.Last().Worker == l.By
+		}
 		for _, other := range o.lists {
 			lacks := slices.DeleteFunc(slices.Clone(other.Imports), func(name string) bool { return slices.Contains(l.Imports, name) })
-			if len(lacks) > 0 && l.Python() == other.Python() && slices.ContainsFunc(results, passed) {
-				o.link.cfg.Note("labmesh: tests may have checked less on %s, which lacks %q, than they would on %s; --requirements makes workers alike",
+			if len(lacks) > 0 && l.Python() == other.Python() && slices.ContainsFunc(results, ran) {
+				o.link.cfg.Note("labmesh: tests may end otherwise on %s, which lacks %q, than on %s; --requirements makes workers alike",
 					o.fleet.host(l.By), strings.Join(lacks[:min(len(lacks), most)], ", "), o.fleet.host(other.By))
 				return
 			}

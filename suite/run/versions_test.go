@@ -107,6 +107,8 @@ func TestTheOnlyWorkerCollectsAgainAfterItMadeWay(t *testing.T) {
 func TestWorkersWithUnlikeModulesOfTheProject(t *testing.T) {
 	t.Parallel()
 	const id, extra = "test_a.py::test_a", "E   ImportError: To read settings, install app[files]"
+	const ended = "E   subprocess.CalledProcessError: Command 'a.py' returned non-zero exit status 1."
+	const child = "\n--- Captured stderr call ---\nModuleNotFoundError: No module named 'torch'"
 	fails := func(message string) fakeMachine { return fakeMachine{lacks: map[string]string{id: message}} }
 	skips := fakeMachine{skips: map[string]string{id: "no fast path"}}
 	for name, c := range map[string]struct {
@@ -120,6 +122,10 @@ func TestWorkersWithUnlikeModulesOfTheProject(t *testing.T) {
 		"that nobody has":              {fails(extra), "torch", 0},
 		"that a library names":         {fails("E   ImportError: Missing optional dependency 'openpyxl'."), "openpyxl", 1},
 		"by an error of its own":       {fails("E   app.Unsupported: pip install app[files]"), "yaml", 1},
+		"its version":                  {fails("E   importlib.metadata.PackageNotFoundError: No package metadata was found for ruamel.yaml-Clib"), "ruamel_yaml_clib", 1},
+		"in a program":                 {fails(ended + child), "torch", 1},
+		"whose code is checked":        {fails("E   assert 1 == 0\nE    +  where 1 = CompletedProcess(stderr='ModuleNotFoundError: No module named \\'torch\\'').returncode"), "torch", 1},
+		"which has done without":       {fails("E   assert 1 == 0" + child), "torch", 0},
 		"a test of such a message":     {fails("E   AssertionError: no hint to pip install it"), "yaml", 0},
 		"an import that is just wrong": {fails("E   ImportError: cannot import name 'require' from 'app'"), "yaml", 0},
 	} {
@@ -136,12 +142,12 @@ func TestWorkersWithUnlikeModulesOfTheProject(t *testing.T) {
 	}
 }
 
-func TestAWorkerThatPassesTestsWithoutAModuleIsNamed(t *testing.T) {
+func TestAWorkerThatRunsTestsWithoutAModuleIsNamed(t *testing.T) {
 	t.Parallel()
 	const id = "test_a.py::test_a"
 	for name, c := range map[string]struct{ first, second, host, says string }{
-		"it lacks one":    {`"python 3.11"`, `"python 3.11","yaml"`, "", `less on host-w1, which lacks "yaml", than they would on host-w2;`},
-		"on one machine":  {`"python 3.11"`, `"python 3.11","yaml"`, "box", `less on box (w1), which lacks "yaml", than they would on box (w2);`},
+		"it lacks one":    {`"python 3.11"`, `"python 3.11","yaml"`, "", `otherwise on host-w1, which lacks "yaml", than on host-w2;`},
+		"on one machine":  {`"python 3.11"`, `"python 3.11","yaml"`, "box", `otherwise on box (w1), which lacks "yaml", than on box (w2);`},
 		"and ran no test": {`"python 3.11","yaml"`, `"python 3.11"`, "", ""},
 		"one never used":  {`"python 3.11"`, `"python 3.11","torch"`, "", ""},
 		"of a new Python": {`"python 3.10"`, `"python 3.11","tomllib"`, "", ""},

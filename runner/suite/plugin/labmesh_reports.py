@@ -64,7 +64,8 @@ def verdict_of(report):
             return "failed", ("in %s:\n" % subtest(report) if subtest(report) else "") + str(report.longrepr)
         return "error", "in %s: %s%s%s" % (report.when, getattr(report, "labmesh_of", ""), report.longrepr, getattr(report, "labmesh_also", ""))
     if report.skipped and expected:
-        return "xfailed", expected
+        error = str(getattr(getattr(report.longrepr, "reprcrash", None), "message", "")).partition("\n")[0]
+        return "xfailed", expected + ("\n" + error if error.startswith("ModuleNotFoundError") else "")  # another worker may have it
     if report.skipped:
         return "skipped", reason(report)
     if report.when == "call" and expected:
