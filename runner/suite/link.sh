@@ -2,12 +2,17 @@
 # up to KIB in all, and copies it where the linker would make the same again. Go removes unused files there whose names end in -d.
 most=$1 tool=$2
 shift 2
-[ "${tool##*/}" = link ] || exec "$tool" "$@"
-
+cache=$GOCACHE/00
 own() { command -p "$@" 2>/dev/null; } # the PATH may be the project's
 sum() { own cksum | own tr ' ' .; }
 
-cache=$GOCACHE/00 out='' id='' flags='' before=''
+case ${tool##*/} in
+link) ;;
+compile) . "${0%/*}/compile.sh" ;; # which does not return
+*) exec "$tool" "$@" ;;
+esac
+
+out='' id='' flags='' before=''
 for arg; do
 	case $before,$arg in
 	-o,*) out=$arg ;;
