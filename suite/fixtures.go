@@ -27,7 +27,7 @@ func RunSkipsAgain(q *Queue, told func() []Fixtures) (again int) {
 	q.skips.uncompared = false
 	able, parts := q.skips.ableElsewhere(told()), partsOf(q.verdicts.items)
 	for _, it := range q.verdicts.items {
-		if it.Verdict != labmesh.TestSkipped || it.strange || it.Case.Skipped != "" || it.Case.Marked {
+		if it.Verdict != labmesh.TestSkipped || it.strange || it.Case.Skipped != "" || q.meet(it.Last().Worker).marked(it) {
 			continue
 		}
 		if workers, may := q.skips.mayRunAlone(it, able[it.Last().Task], parts); may {

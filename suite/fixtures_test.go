@@ -99,3 +99,30 @@ func TestAChainRunsAgainWithWhatItSkipped(t *testing.T) {
 		t.Errorf("%s run again: %+v", names, q.Counts())
 	}
 }
+
+// TestOnlyAMarkOnItsOwnWorkerExplainsASkip: the first list may be that of a machine without the device.
+func TestOnlyAMarkOnItsOwnWorkerExplainsASkip(t *testing.T) {
+	t.Parallel()
+	for _, unlike := range []bool{false, true} {
+		cases := []suite.Case{{ID: "f::T", File: "f", Name: "T", Seconds: 20}, {ID: "g::T", File: "g", Name: "T", Seconds: 20}}
+		marked := slices.Clone(cases)
+		marked[0].Marked = true
+		q := suite.New(marked, suite.Options{Divisible: true})
+		if q.SetWorkers([]suite.Worker{{ID: "gpu", Slots: 2, Speed: 1}}); unlike {
+			q.Listed(suite.List{By: "cpu", Cases: marked})
+			q.Listed(suite.List{By: "gpu", Cases: cases})
+		}
+		for _, o := range q.Next(start) {
+			record := labmesh.TestCase{Framework: "pytest", File: o.Start.Cases[0].File, Name: "T", Verdict: labmesh.TestPassed}
+			if record.File == "f" {
+				record.Verdict, record.Message = labmesh.TestSkipped, "could not open the rig"
+			}
+			q.Recorded(o.Start.ID, sourceOf(o.Start), 0, []labmesh.TestCase{record}, start)
+			q.Ended(o.Start.ID, sourceOf(o.Start), suite.End{Started: true, OK: true}, start)
+		}
+		q.Next(start)
+		if again := suite.RunSkipsAgain(q, func() []suite.Fixtures { return nil }); (again == 1) != unlike || q.Counts().Passed != 1 {
+			t.Errorf("unlike %v: %d run again, %+v", unlike, again, q.Counts())
+		}
+	}
+}

@@ -85,6 +85,9 @@ func (m *machine) cannot(it *item) bool { return !m.can(it) }
 // misses reports whether a worker does not have a case that another has: what it says of that is no verdict.
 func (m *machine) misses(it *item) bool { return it.lacks&m.self != 0 && m.cannot(it) }
 
+// marked reports whether a mark skips a case on a worker. Without its list the first one tells.
+func (m *machine) marked(it *item) bool { return it.marks&m.self != 0 || m.self == 0 && it.Case.Marked }
+
 // excuses reports whether a worker expects a case to fail that another does not.
 func (m *machine) excuses(it *item) bool { return it.excused&m.self != 0 && m.cannot(it) }
 
