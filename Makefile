@@ -33,6 +33,10 @@ export GOFLAGS := $(shell $(GO) env GOFLAGS) -buildvcs=false
 endif
 LDFLAGS := -X main.release=$(VERSION)
 
+# Go compiles everything once with -trimpath and once without, so tests take it as the build does.
+VETFLAGS  ?= -trimpath
+TESTFLAGS := -trimpath -count=1 -vet=off -ldflags='-s -w'
+
 # What `make chaos` does; e.g. CHAOS="-bench LeaderKilled -chaos.kills 300", or CHAOS="-run Whatever -bench XXX -chaos.seed 42".
 CHAOS ?= -bench . -chaos.long
 
@@ -89,7 +93,8 @@ needs:
 test: needs fmt vet test-python short ## every package, whole meshes and real processes, a sample of each kind: 6 minutes on two cores
 
 short: # its tests of real processes mostly wait: four at a time
-	scripts/gotest -short -count=1 -vet=off -ldflags='-s -w' -p $(TEST_PARALLEL) -parallel 4 -timeout $(TEST_TIMEOUT) $(LONGEST) ./...
+	@$(GO) build testing os/exec encoding/json # for the Go suites that tests run, which should not wait for it
+	scripts/gotest -short $(TESTFLAGS) -p $(TEST_PARALLEL) -parallel 4 -timeout $(TEST_TIMEOUT) $(LONGEST) ./...
 
 test-all: export LABMESH_TEST_TORCH = 1
 test-all: VETFLAGS = -race # looks at what the tests compile anyway
@@ -102,18 +107,18 @@ test-browser: export LABMESH_TEST_BROWSER = 1
 test-browser: ## the dashboard in Chromium, against meshes of real processes, and the types of its source
 	@scripts/needs browser
 	@scripts/check-web
-	scripts/gotest -count=1 -vet=off -ldflags='-s -w' -timeout $(TEST_TIMEOUT) ./web/browser
+	scripts/gotest $(TESTFLAGS) -timeout $(TEST_TIMEOUT) ./web/browser
 
 bench-browser: export LABMESH_TEST_BROWSER = 1
 bench-browser: ## the figures of the dashboard in Chromium; BENCH=regexp chooses
 	@scripts/needs browser
-	$(GO) test -run '^$$' -bench '$(BENCH)' -benchtime 1x -timeout 30m ./web/browser
+	$(GO) test -trimpath -run '^$$' -bench '$(BENCH)' -benchtime 1x -timeout 30m ./web/browser
 
 pictures: export LABMESH_TEST_BROWSER = 1
 pictures: ## the pictures of the manual, from a mesh that works, in docs/pictures
 	@scripts/needs browser
 	@mkdir -p docs/pictures
-	$(GO) test -count=1 ./web/browser -run Pictures -pictures "$(CURDIR)/docs/pictures"
+	$(GO) test -trimpath -count=1 ./web/browser -run Pictures -pictures "$(CURDIR)/docs/pictures"
 
 test-python: ## the tests of the Python package (clients/python)
 	@scripts/test-python
@@ -122,14 +127,14 @@ race: ## go test -race on every package
 	scripts/gotest -race -count=1 -vet=off -ldflags='-s -w' -p $(TEST_PARALLEL) -timeout $(TEST_TIMEOUT) $(LONGEST) ./...
 
 sim: ## SEEDS (2000) meshes in virtual time through random work and faults (docs/reliability.md)
-	scripts/gotest ./node -run 'TestSim$$' -vet=off -seeds $(SEEDS) -first $(FIRST) -count=1 -timeout 1h
+	scripts/gotest ./node $(TESTFLAGS) -run 'TestSim$$' -seeds $(SEEDS) -first $(FIRST) -timeout 1h
 
 fuzz: ## every fuzz target, each for FUZZTIME (30s)
 	@scripts/each-fuzz $(FUZZTIME)
 
 bench: ## the benchmarks, but for those of make chaos and make bench-browser; BENCH=regexp chooses, BENCHTIME says how long
 	@scripts/needs
-	$(GO) test -run '^$$' -bench '$(BENCH)' -benchtime $(BENCHTIME) -benchmem -p 1 -timeout 30m \
+	$(GO) test -trimpath -run '^$$' -bench '$(BENCH)' -benchtime $(BENCHTIME) -benchmem -p 1 -timeout 30m \
 		$$(grep -rl --include='*_test.go' '^func Benchmark' . | xargs -n1 dirname | sort -u | grep -vx -e ./chaos -e ./web/browser)
 
 bench-engine: ## the built-in engine against ONNX Runtime (fetched with npm) and PyTorch (if a Python has it)
@@ -137,7 +142,7 @@ bench-engine: ## the built-in engine against ONNX Runtime (fetched with npm) and
 
 chaos: sim ## break machines and lines under meshes of real processes, best as root; CHAOS=flags chooses (docs/reliability.md)
 	@scripts/needs
-	scripts/gotest -count=1 -vet=off -ldflags='-s -w' -benchtime 1x -timeout 10h ./chaos/ $(CHAOS)
+	scripts/gotest $(TESTFLAGS) -benchtime 1x -timeout 10h ./chaos/ $(CHAOS)
 
 demo: build ## three nodes on this machine, real work, the leader killed in the middle; exits 1 if anything is lost
 	$(BIN) lab --chaos

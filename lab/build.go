@@ -18,7 +18,8 @@ const BinVar = "LABMESH_BIN"
 const buildWait = 15 * time.Minute
 
 // Build builds labmesh into dir and returns the path of the binary, or returns
-// what LABMESH_BIN names. It must run inside the module.
+// what LABMESH_BIN names. It must run inside the module. It compiles as make build
+// does, so that both find the same in the cache of Go.
 func Build(ctx context.Context, dir string) (string, error) {
 	if bin := os.Getenv(BinVar); bin != "" {
 		return existing(bin)
@@ -29,7 +30,7 @@ func Build(ctx context.Context, dir string) (string, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, buildWait)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "go", "build", "-o", bin, "github.com/labmesh/labmesh/cmd/labmesh")
+	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-o", bin, "github.com/labmesh/labmesh/cmd/labmesh")
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=1")
 	if os.Getenv("CGO_CFLAGS") == "" {
 		cmd.Env = append(cmd.Env, "CGO_CFLAGS=-O2 -g -Wno-deprecated-declarations")
