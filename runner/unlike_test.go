@@ -134,7 +134,7 @@ func TestAFailureSaysWhatItsWorkerLacks(t *testing.T) {
 	}
 	c = runChunk(t, tree, suite.Config{Framework: suite.Pytest, Collect: true})
 	list := string(must.Get(os.ReadFile(filepath.Join(c.a.Keep(), "collected.jsonl")))(t))
-	for _, want := range []string{`"has":["python 3.`, `"plugin pytest `, `"mark own"`, `"option markers"`, `"unknown mark new"`} {
+	for _, want := range []string{`"has":["python 3.`, `"user `, `"plugin pytest `, `"mark own"`, `"option markers"`, `"unknown mark new"`} {
 		if !strings.Contains(list, want) {
 			t.Errorf("the list is without %s", want)
 		}

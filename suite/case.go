@@ -75,6 +75,7 @@ func FirstRun(name string) string { return laterRun.ReplaceAllString(name, "") }
 // Worker is a worker that fits the suite and takes work.
 type Worker struct {
 	ID    labmesh.WorkerID
+	Host  string // the name of its machine
 	Slots int
 	// Taken is how many of the slots have tasks that are not of the suite.
 	Taken int

@@ -30,12 +30,24 @@ var (
 	childLacks = regexp.MustCompile(`ModuleNotFoundError: No module named \\?'([\w.]+)`)
 	// noExtra is how a library says in its own words that it needs one.
 	noExtra = regexp.MustCompile(`^(Import|ModuleNotFound)Error: .*(?i:\b(install(ed)?|require[sd]|missing|not available))( |\.?$)|^[\w.]+: .*(?i:(pip|conda|please) install |is not installed)`)
+	// noCommand is the status with which a shell says that there is no such program; os.system has it in another byte.
+	noCommand = regexp.MustCompile(`(?i)(status|code|exited with)[:=]? ?127\b|\b(127|32512) [=!]= 0\b|\b0 [=!]= (127|32512)\b`)
+	// shellLacks has that program, in what a shell, env or make has printed.
+	shellLacks = regexp.MustCompile(`: ([\w.+-]+): (?:command )?not found|\b(?:env|make(?:\[\d+\])?): \\?['‘]?([\w.+-]+)\\?['’]?: No such file`)
+	// whichLacks has a program that was looked for by a statement which has failed, as pytest and unittest show one.
+	whichLacks = regexp.MustCompile(`(?:\n>|\n  File .*\n|: in \S+\n) .*\bwhich\(['"]([\w.+-]+)['"]|None = <function which at \w+>\('([\w.+-]+)'`)
+	// noFind is how code says in its own words that it has not found something, and ofProgram that it means a program.
+	noFind    = regexp.MustCompile(`(?i)not ?(be )?found|\bno [\w.+-]+ (was )?found|(not|n't|unable to) (find|locate)|\b(not|n't) (in|on) \$?PATH`)
+	ofProgram = regexp.MustCompile(`(?i:executable|command|program|binary)|\bPATH\b`)
 	// helps are those of them without which a sound test fails. Others, such as timeout, excuse nothing.
 	helps = regexp.MustCompile(`^(option (env|env_files|pythonpath|python_paths|django_settings_module|reruns)|mark (flaky|forked|freeze_time|django_db|vcr))$`)
 	// noPlugin is how pytest fails or skips a test for which it lacks a plugin, or is too old.
 	noPlugin = regexp.MustCompile(`^fixture '\w+' not found|async def function|^Unknown config option|^AttributeError: module 'pytest' has no attribute`)
 	noGPU    = regexp.MustCompile(`(?i)not compiled with CUDA|no NVIDIA driver|no CUDA[ -](GPUs|capable device)|invalid device ordinal`)
 )
+
+// noPath is how Python refuses to start a program that shutil.which has not found.
+const noPath = "os.PathLike object, not NoneType"
 
 // unbuilt reports whether Go says that it cannot build or start a package for what the machine lacks. That may be the project's fault all
 // the same: only to try another machine tells.
@@ -52,9 +64,11 @@ type want struct {
 	gpu    bool
 	memory bool   // with gpu, of that
 	plugin bool   // of pytest
+	data   bool   // see [namesData]
 	name   string // as in [List.Has]
 	top    string // the package of that, where it is a module
-	extra  string // the reason, where that asks to install something
+	extra  string // the reason, where that asks to install something, or for some program
+	absent string // the reason, where that says only that something was not found
 
 	// What the project asks for and the worker lacks. It need not be why the run has failed.
 	python  int    // at least this minor version
@@ -73,18 +87,16 @@ func wantOf(r Run) want {
 	}
 	reason := junit.Reason(r.Message)
 	w := want{python: pythonWanted(r.Message), gpu: noGPU.MatchString(reason), plugin: noPlugin.MatchString(reason)}
-	m := notThere.FindStringSubmatch(reason)
-	if m == nil && (strings.Contains(reason, "CalledProcessError") || strings.Contains(r.Message, " = CompletedProcess(")) {
-		m = childLacks.FindStringSubmatch(r.Message)
-	}
-	if m != nil {
-		w.name = strings.ToLower(strings.Join(m[1:], ""))
-		if strings.HasPrefix(m[0], "No package") {
-			w.name = strings.NewReplacer("-", "_", ".", "_").Replace(w.name) // as its directory is called
-		}
-		w.top, _, _ = strings.Cut(strings.ToLower(m[1]), ".")
-	} else if noExtra.MatchString(reason) && !strings.HasPrefix(reason, "AssertionError") {
+	w.data = lacksData(r, reason)
+	switch w.name, w.top = lacked(reason, r.Message); {
+	case w.name != "":
+	case noCommand.MatchString(reason), strings.HasSuffix(reason, noPath) && strings.Contains(r.Message, "subprocess."):
 		w.extra = reason
+	case strings.HasPrefix(reason, "AssertionError") || strings.HasPrefix(reason, "assert "): // it may test such a message
+	case noExtra.MatchString(reason), noFind.MatchString(reason) && ofProgram.MatchString(reason):
+		w.extra = reason
+	case noFind.MatchString(reason):
+		w.absent = reason
 	}
 	for _, m := range notKnown.FindAllStringSubmatch(r.Message, -1) {
 		for name := range strings.SplitSeq(strings.ToLower(m[1]), ", ") {
@@ -94,6 +106,30 @@ func wantOf(r Run) want {
 		}
 	}
 	return w
+}
+
+// lacked is the module or program for which a failure is, where it names one, and the package of a module.
+func lacked(reason, message string) (name, top string) {
+	m := notThere.FindStringSubmatch(reason)
+	ofChild := strings.Contains(reason, "CalledProcessError") || strings.Contains(message, " = CompletedProcess(") || noCommand.MatchString(reason)
+	if m == nil && ofChild {
+		m = childLacks.FindStringSubmatch(message)
+	}
+	if m != nil {
+		top, _, _ = strings.Cut(strings.ToLower(m[1]), ".")
+	} else if ofChild {
+		m = shellLacks.FindStringSubmatch(message)
+	}
+	if m == nil && strings.Contains(message, "which") {
+		m = whichLacks.FindStringSubmatch(message)
+	}
+	if m == nil {
+		return "", ""
+	}
+	if name = strings.ToLower(strings.Join(m[1:], "")); strings.HasPrefix(m[0], "No package") {
+		name = strings.NewReplacer("-", "_", ".", "_").Replace(name) // as its directory is called
+	}
+	return name, top
 }
 
 // pythonWanted is the minor version that a failure says the project requires, and its worker lacks; else 0.
@@ -115,7 +151,7 @@ func (l *List) Python() (minor int) {
 // supplies reports whether a machine may have what was wanted on another. Where Go leaves out the sources that need a library, to
 // build the rest would prove nothing.
 func (m *machine) supplies(other *machine, w want) bool {
-	more := func(name string) bool { return name != "" && len(other.has) > 0 && m.has[name] && !other.has[name] }
+	more := func(name string) bool { return name != "" && len(other.has) > 0 && m.alone(other, name) }
 	switch {
 	case w.c:
 		return m.platform() == other.platform() && (m.has["gcc"] || m.has["clang"])
@@ -123,11 +159,13 @@ func (m *machine) supplies(other *machine, w want) bool {
 		return larger(m.memory.Device, other.memory.Device)
 	case w.memory:
 		return larger(m.memory.Host, other.memory.Host)
-	case w.extra != "" && len(other.has) > 0 && (m.importsMore(other) || m.hasWord(other, w.extra)):
+	case w.extra != "" && len(other.has) > 0 && (m.offersMore(other) || m.hasWord(other, w.extra)):
 		return true
+	case slices.ContainsFunc(wordsOf(w.absent), func(name string) bool { return more(name) && slices.Contains(m.uses, name) }):
+		return true // not by any word: "file not found" does not mean that program
 	}
 	suits := w.python > 0 && m.python >= w.python || slices.ContainsFunc(strings.Split(w.unknown, ", "), more)
-	return w.build || w.gpu && beyond(m.traits, other.traits) || w.plugin && m.plugsMore(other) || more(w.name) || more(w.top) ||
+	return w.build || w.data && m.host != other.host || w.gpu && beyond(m.traits, other.traits) || w.plugin && m.plugsMore(other) || more(w.name) || more(w.top) ||
 		suits && !beyond(other.traits, m.traits) // else the fault may be in code for a device or platform
 }
 

@@ -51,7 +51,7 @@ func (q *Queue) Listed(l List) {
 	if w.self != 0 || before+1 == 0 {
 		return // it has told already, or there is no bit left
 	}
-	w.self, w.has, w.imports, w.python, w.plugins = before+1, setOf(l.Has), l.Imports, l.Python(), l.plugins()
+	w.self, w.has, w.uses, w.python, w.plugins = before+1, setOf(l.Has), slices.Concat(l.Imports, l.Programs), l.Python(), l.plugins()
 	q.lists.all |= w.self
 	compare(q.workers)
 	q.lists.merge(w, q.lists.wanted(l.Cases), before)

@@ -46,10 +46,10 @@ func (u undone) of(run Run) string {
 
 // completes reports whether a machine may do what a run has left undone on another.
 func (m *machine) completes(other *machine, it *item, r Run) bool {
-	if lacked := noModule.FindStringSubmatch(r.undone); lacked != nil && m.hasWord(other, lacked[2]) {
+	if module := noModule.FindStringSubmatch(r.undone); module != nil && m.hasWord(other, module[2]) {
 		return true // a mark may expect another error
 	}
-	return it.excused&m.self == 0 && (m.hasNamed(other, r.undone) || r.Framework == "pytest" && m.importsMore(other) ||
+	return it.excused&m.self == 0 && (m.hasNamed(other, r.undone) || r.Framework == "pytest" && m.offersMore(other) ||
 		beyond(m.traits, other.traits) && namesMachine.MatchString(r.undone))
 }
 

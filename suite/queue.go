@@ -82,7 +82,7 @@ func (q *Queue) SetWorkers(ws []Worker) {
 		if have.self != 0 && !slices.Contains(before, have) { // it is back
 			q.skips.open = slices.Clone(q.verdicts.items)
 		}
-		have.traits, have.memory, have.taken, have.hoped, have.asked = w.Traits, w.Memory, w.Taken, w.Hoped, w.Collects
+		have.host, have.traits, have.memory, have.taken, have.hoped, have.asked = w.Host, w.Traits, w.Memory, w.Taken, w.Hoped, w.Collects
 		q.workers = append(q.workers, have)
 	}
 	compare(q.workers)

@@ -26,6 +26,9 @@ var namesPython = regexp.MustCompile(`(?i)python|\bpy3|\b3\.\d`)
 // namesMemory is one that may be about how much of it there is.
 var namesMemory = regexp.MustCompile(`(?i)\b(memory|v?ram)\b|\d ?gi?b\b`)
 
+// namesUser is one that may be about whether tests run as root.
+var namesUser = regexp.MustCompile(`(?i)\b(root|super-?user|sudo|e?uid|cap_\w+|(un)?privilege[ds]?)\b`)
+
 // skips gives cases that one worker did not run to others that may.
 type skips struct {
 	q    *Queue
@@ -160,6 +163,9 @@ func (s *skips) may(w *worker, it *item) bool {
 		if r.Verdict.Bad() {
 			return other == w || !w.supplies(&other.machine, wantOf(r))
 		}
+		if w.host != other.host && namesData(cmp.Or(r.undone, r.Message), r.Seconds) && it.excused&w.self == 0 {
+			return false
+		}
 		if r.undone != "" {
 			return other == w || !w.completes(&other.machine, it, r)
 		}
@@ -211,22 +217,25 @@ func (s *skips) stands(failed, last Run) bool {
 		s.q.meet(failed.Worker).exceeds(&s.q.meet(last.Worker).machine, last.Message)
 }
 
-// exceeds reports whether a machine has what another lacks: a trait, a module that the project imports, or what the reason of a skip
-// names: a module, program, plugin, newer Python or memory.
+// exceeds reports whether a machine has what another lacks: a trait, a module or program that the project uses, or what the reason of a skip
+// names: a module, program, plugin, newer Python, memory or user.
 func (m *machine) exceeds(other *machine, reason string) bool {
-	return beyond(m.traits, other.traits) || m.importsMore(other) || m.hasNamed(other, reason)
+	return beyond(m.traits, other.traits) || m.offersMore(other) || m.hasNamed(other, reason)
 }
 
 // hasNamed is that by the reason alone.
 func (m *machine) hasNamed(other *machine, reason string) bool {
 	return other.python > 0 && m.python > other.python && namesPython.MatchString(reason) ||
 		(larger(m.memory.Host, other.memory.Host) || larger(m.memory.Device, other.memory.Device)) && namesMemory.MatchString(reason) ||
+		(m.has["user root"] && other.has["user other"] || m.has["user other"] && other.has["user root"]) && namesUser.MatchString(reason) ||
 		m.plugsMore(other) && noPlugin.MatchString(reason) || m.hasWord(other, reason)
 }
 
+func wordsOf(text string) []string { return word.FindAllString(strings.ToLower(text), -1) }
+
 // hasWord reports whether a word of a text is a module or program that a machine has, and another has not.
 func (m *machine) hasWord(other *machine, text string) bool {
-	return slices.ContainsFunc(word.FindAllString(strings.ToLower(text), -1), func(name string) bool { return m.has[name] && !other.has[name] })
+	return slices.ContainsFunc(wordsOf(text), func(name string) bool { return m.alone(other, name) })
 }
 
 // Had are the modules and programs that reasons of skips name, and that the worker which skipped has: something else is meant, as a
@@ -245,7 +254,7 @@ func Had(lists []List, results []Result) []string {
 	var had []string
 	for _, l := range lists {
 		reasons := strings.Join(slices.Collect(maps.Keys(named[l.By])), "\n")
-		words := setOf(word.FindAllString(strings.ToLower(reasons), -1))
+		words := setOf(wordsOf(reasons))
 		had = append(had, slices.DeleteFunc(slices.Clone(l.Has), func(name string) bool { return !words[name] })...)
 	}
 	slices.Sort(had)

@@ -54,7 +54,7 @@ func (l *List) excuses(e CollectError, of *List) bool {
 		return true // what is wrong with the file, that worker says
 	}
 	lacks := lack.MatchString(e.Message) || e.Unbuilt() && goLack.MatchString(e.Message) ||
-		beyond(l.Devices, of.Devices) && noDevice.MatchString(junit.Reason(e.Message))
+		beyond(l.Devices, of.Devices) && noDevice.MatchString(junit.Reason(e.Message)) || l.hasProgram(e, of)
 	if !lacks || l.Fails(e.File) {
 		return false
 	}
@@ -74,6 +74,16 @@ func (l *List) excuses(e CollectError, of *List) bool {
 		return slices.ContainsFunc(l.Cases, func(c Case) bool { return (c.Skipped != "") == skipped && below(c.File) })
 	}
 	return has(false) || !has(true) && slices.ContainsFunc(l.Files, below)
+}
+
+// hasProgram reports whether an error names a program of the project that a worker has, and the one with the error has not.
+func (l *List) hasProgram(e CollectError, of *List) bool {
+	reason := junit.Reason(e.Message)
+	name, _ := lacked(reason, e.Message)
+	named := append(wordsOf(reason), name)
+	return len(of.Has) > 0 && slices.ContainsFunc(l.Programs, func(program string) bool {
+		return !slices.Contains(of.Programs, program) && slices.Contains(named, strings.TrimPrefix(program, Twice))
+	})
 }
 
 // evades reports whether a worker seems to be without the error of another only since it has not come that far: a project may import

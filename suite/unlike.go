@@ -2,6 +2,7 @@ package suite
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/labmesh/labmesh"
 )
@@ -18,7 +19,41 @@ type List struct {
 	Files    []string // that it has imported, or tried to
 	Has      []string // names of the modules and programs of the machine, in small letters
 	Imports  []string // those of them that the project imports
+	Programs []string // and those that it starts
 	Unrun    []string // some ids of what pytest would run, and unittest does not
+}
+
+// Twice begins a further entry of [List.Has] for a name that is both a module and a program there, as ffmpeg may be. By that a machine
+// has more than another with one of them. runner/suite/has.go writes it.
+const Twice = "twice "
+
+// Choose notes which of the modules and programs of a project the machine has.
+func (l *List) Choose(imports, programs []string) {
+	l.Imports, l.Programs = nil, nil
+	for _, name := range l.Has {
+		if slices.Contains(imports, name) {
+			l.Imports = append(l.Imports, name)
+		}
+		if slices.Contains(programs, strings.TrimPrefix(name, Twice)) {
+			l.Programs = append(l.Programs, name)
+		}
+	}
+}
+
+// Beyond names the modules and programs of the project that a machine has, and another lacks. Modules count on one version of Python,
+// since its own differ.
+func (l *List) Beyond(other *List) (names []string) {
+	used, has := l.Programs, slices.Concat(other.Imports, other.Programs)
+	if l.Python() == other.Python() {
+		used = slices.Concat(l.Imports, used)
+	}
+	for _, name := range used {
+		if len(other.Has) > 0 && !slices.Contains(has, name) {
+			names = append(names, strings.TrimPrefix(name, Twice))
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // BrokeOff reports whether the collection has failed as a whole, as at a conftest.py that cannot be imported.
@@ -31,11 +66,12 @@ type listers uint64
 
 // machine is what tells a worker from others.
 type machine struct {
+	host    string
 	traits  []string // see [Worker.Traits]
 	memory  Memory
 	has     map[string]bool // see [List.Has]
 	python  int             // see [List.Python]
-	imports []string        // see [List.Imports]
+	uses    []string        // [List.Imports] and [List.Programs]
 	plugins []string
 	self    listers // empty until its list is known
 	like    listers // itself; until then those with the same traits
@@ -50,9 +86,14 @@ func (m *machine) platform() string {
 	return m.traits[0]
 }
 
-// importsMore reports whether a machine has a module for the project that another is known to lack.
-func (m *machine) importsMore(other *machine) bool {
-	return len(other.has) > 0 && beyond(m.imports, other.imports)
+// offersMore reports whether a machine has a module or program for the project that another is known to lack.
+func (m *machine) offersMore(other *machine) bool {
+	return len(other.has) > 0 && beyond(m.uses, other.uses)
+}
+
+// alone reports whether a machine has what has this name, and another has not.
+func (m *machine) alone(other *machine, name string) bool {
+	return m.has[name] && (!other.has[name] || m.has[Twice+name] && !other.has[Twice+name])
 }
 
 // where is what is known of the workers for one case.

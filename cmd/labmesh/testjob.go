@@ -73,7 +73,7 @@ func (r *testRun) resume(ctx context.Context, spec labmesh.Spec, job suiterun.Jo
 	delete(job.Task.Env, suiterun.PytestAt)
 	delete(job.Task.Env, suiterun.HomeHas)
 	delete(job.Task.Env, testOrder)
-	job.Task.Bundle, job.Imports = r.files, nil // the files tell these, and an older labmesh has none
+	job.Task.Bundle, job.Imports, job.Programs = r.files, nil, nil // the files tell these, and an older labmesh has none
 	same, err := json.Marshal([]any{r.f.resume, spec.Name, job})
 	if err != nil {
 		return api.SubmitReply{}, fmt.Errorf("encode the suite: %w", err)

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/labmesh/labmesh/worker"
 )
 
 // hasBytesMax bounds each kind of names in [has]: a line of a list has 4 MiB, and JSON may take six bytes for one.
@@ -21,20 +23,29 @@ type has struct {
 	Unrun    []string `json:"unrun,omitempty"`    // ids of what pytest would run, and unittest does not
 }
 
-// has is that of this machine, where f was found.
-func (f *found) has() has {
-	names := slices.Clone(f.modules)
+// has is that of this machine, where f was found by programs that run as owner.
+func (f *found) has(owner *worker.Owner) has {
+	user := "user other" // suite/skips.go reads these
+	if owner == nil && os.Geteuid() == 0 {
+		user = "user root"
+	}
+	names := append([]string{user}, f.modules...)
 	if f.python != "" {
 		names = slices.Insert(names, 0, f.python)
+	}
+	modules := map[string]bool{}
+	for i := range names {
+		names[i] = strings.ToLower(names[i])
+		modules[names[i]] = true
 	}
 	for _, at := range filepath.SplitList(os.Getenv("PATH")) {
 		entries, _ := os.ReadDir(at) // what cannot be read has no programs
 		for _, e := range entries {
-			names = append(names, e.Name())
+			name := strings.ToLower(e.Name())
+			if names = append(names, name); modules[name] {
+				names = append(names, "twice "+name) // suite/unlike.go reads that
+			}
 		}
-	}
-	for i := range names {
-		names[i] = strings.ToLower(names[i])
 	}
 	return has{bounded(unique(names)), bounded(f.imported), f.unrun[:min(len(f.unrun), unrunMax)]}
 }

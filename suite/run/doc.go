@@ -84,6 +84,8 @@ type Tests struct {
 	TestFiles int `json:"test_files,omitempty"`
 	// Imports are the modules of Python that the project seems to import from others, in small letters. Workers are compared by them.
 	Imports []string `json:"imports,omitempty"`
+	// Programs are those that it seems to look for on PATH, for the same.
+	Programs []string `json:"programs,omitempty"`
 	// Outputs says that what tests write or cover is wanted. A chunk that breaks off loses that, so its tests run again, except for failures that count.
 	Outputs bool `json:"outputs,omitempty"`
 }

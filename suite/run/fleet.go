@@ -133,7 +133,7 @@ func (f *fleet) take(c census) {
 			if free == 0 {
 				f.busy[w.ID] = 1
 			}
-			f.usable = append(f.usable, suite.Worker{ID: w.ID, Slots: slots, Taken: slots - free, Speed: f.speeds[w.ID], Gauged: fit.gauged, Traits: fit.traits, Memory: fit.memory})
+			f.usable = append(f.usable, suite.Worker{ID: w.ID, Host: w.Hostname, Slots: slots, Taken: slots - free, Speed: f.speeds[w.ID], Gauged: fit.gauged, Traits: fit.traits, Memory: fit.memory})
 		case known:
 			reasons = append(reasons, w.Hostname+": "+fit.why)
 		}

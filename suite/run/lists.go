@@ -188,19 +188,22 @@ func (o *others) notePythons(results []suite.Result) {
 	}
 }
 
-// noteImports names a worker on which tests have run without modules that another one with its Python has. They may have taken
+// noteLacks names a worker on which tests have run without modules or programs that another one has. They may have taken
 // another way through the project there.
-func (o *others) noteImports(results []suite.Result) {
+func (o *others) noteLacks(results []suite.Result) {
 	const most = 5
 	for _, l := range o.lists {
 		ran := func(r suite.Result) bool {
 			return (r.Verdict == labmesh.TestPassed || r.Bad()) && r.Last().Worker == l.By
 		}
 		for _, other := range o.lists {
-			lacks := slices.DeleteFunc(slices.Clone(other.Imports), func(name string) bool { return slices.Contains(l.Imports, name) })
-			if len(lacks) > 0 && l.Python() == other.Python() && slices.ContainsFunc(results, ran) {
-				o.link.cfg.Note("labmesh: tests may end otherwise on %s, which lacks %q, than on %s; --requirements makes workers alike",
-					o.fleet.host(l.By), strings.Join(lacks[:min(len(lacks), most)], ", "), o.fleet.host(other.By))
+			if lacks := other.Beyond(&l); len(lacks) > 0 && slices.ContainsFunc(results, ran) {
+				help := "--requirements makes workers alike"
+				if slices.Contains(o.link.cfg.Programs, lacks[0]) {
+					help = "install it there, or choose by --worker or --tag"
+				}
+				o.link.cfg.Note("labmesh: tests may end otherwise on %s, which lacks %q, than on %s; %s",
+					o.fleet.host(l.By), strings.Join(lacks[:min(len(lacks), most)], ", "), o.fleet.host(other.By), help)
 				return
 			}
 		}

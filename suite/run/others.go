@@ -152,7 +152,7 @@ func (o *others) add(l suite.List) {
 	}
 	o.fleet.able[l.By] = true
 	l.Platform, l.Devices = o.fleet.fits[l.By].platform, o.fleet.fits[l.By].devices
-	l.Imports = slices.DeleteFunc(slices.Clone(o.link.cfg.Imports), func(name string) bool { return !slices.Contains(l.Has, name) })
+	l.Choose(o.link.cfg.Imports, o.link.cfg.Programs)
 	o.lists = append(o.lists, l)
 }
 

@@ -113,7 +113,7 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 	r.others.noteMissed(rep.Results)
 	r.others.noteLeft(rep.Results)
 	r.others.notePythons(rep.Results)
-	r.others.noteImports(rep.Results)
+	r.others.noteLacks(rep.Results)
 	cfg.noteUnlikeHome(o.lists)
 	cfg.noteUncalled(rep.Results)
 	rep.Interrupted = ctx.Err() != nil

@@ -150,6 +150,7 @@ func TestAWorkerThatRunsTestsWithoutAModuleIsNamed(t *testing.T) {
 		"on one machine":  {`"python 3.11"`, `"python 3.11","yaml"`, "box", `otherwise on box (w1), which lacks "yaml", than on box (w2);`},
 		"and ran no test": {`"python 3.11","yaml"`, `"python 3.11"`, "", ""},
 		"one never used":  {`"python 3.11"`, `"python 3.11","torch"`, "", ""},
+		"a program":       {`"python 3.10"`, `"python 3.11","dot"`, "", `lacks "dot", than on host-w2; install it there`},
 		"of a new Python": {`"python 3.10"`, `"python 3.11","tomllib"`, "", ""},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -157,6 +158,7 @@ func TestAWorkerThatRunsTestsWithoutAModuleIsNamed(t *testing.T) {
 			m.also = map[labmesh.WorkerID]string{"w1": line(id, `,"has":[`+c.first+"]"), "w2": line(id, `,"has":[`+c.second+"]")}
 			m.machines = map[labmesh.WorkerID]fakeMachine{"w1": {host: c.host}, "w2": {host: c.host}}
 			cfg, said := config(m), ""
+			cfg.Programs = []string{"dot"}
 			cfg.TestFiles, cfg.Imports, cfg.Note = 1, []string{"tomllib", "yaml"}, func(format string, args ...any) { said += fmt.Sprintf(format, args...) }
 			if within(t, m, cfg); !strings.Contains(said, c.says) || c.says == "" && said != "" {
 				t.Errorf("%s: %q", name, said)

@@ -20,16 +20,19 @@ const (
 // importers take the name of a module as a string.
 var importers = []string{"importorskip(", "import_module(", "__import__(", "find_spec(", "import_optional_dependency("}
 
-// modules gathers the top-level modules that the Python files of a project import.
+// modules gathers the top-level modules that the Python files of a project import, and the programs that it starts.
 type modules struct {
 	root  string
 	named map[string]bool
 	own   map[string]bool
 	loose []string // files outside of packages: they count once another imports them
+
+	programs programs
 }
 
 // read takes in a test, or a file of a package.
 func (m *modules) read(file string, text []byte) {
+	m.programs.read(text)
 	if path.Ext(file) != ".py" {
 		return
 	}

@@ -3,6 +3,7 @@ package detect
 import (
 	"bytes"
 	"iter"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -48,6 +49,7 @@ type Uses struct {
 	Paths     []Use    // that are there, from the root; some may lead out of it
 	Lists     []string // files of tests in Python that list a directory
 	Modules   []string // of Python, that are imported and not of the project
+	Programs  []string // that are looked for on PATH
 	Git       string   // a file that asks for the repository; "" where none does
 	Visible   bool     // they may pass over all files where a directory above the project is hidden
 }
@@ -62,7 +64,7 @@ type reader struct {
 // Uses reads the tests of the project, and the sources that they may run.
 func (p *Suite) Uses() Uses {
 	r, loose := reader{root: p.Root, seen: map[string]bool{}}, reader{root: p.Root, seen: map[string]bool{}} // each has its own bound
-	imports := modules{root: p.Root, named: map[string]bool{}, own: map[string]bool{}}
+	imports := modules{root: p.Root, named: map[string]bool{}, own: map[string]bool{}, programs: programs{}}
 	for file := range p.files() {
 		switch {
 		case !p.speaks(file):
@@ -84,6 +86,7 @@ func (p *Suite) Uses() Uses {
 		}
 	}
 	r.Modules = imports.foreign()
+	r.Programs = slices.Sorted(maps.Keys(imports.programs))
 	for _, script := range r.Paths {
 		if ext := path.Ext(script.Name); filepath.IsLocal(script.Name) && (ext == ".sh" || ext == ".py" || ext == "") {
 			r.source(script.Name, head(filepath.Join(p.Root, script.Name)), false)

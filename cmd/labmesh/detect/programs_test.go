@@ -1,0 +1,27 @@
+package detect
+
+import (
+	"strings"
+	"testing"
+
+	suiterun "github.com/labmesh/labmesh/suite/run"
+)
+
+func TestTheProgramsThatAProjectStartsAreFound(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ file, text, want string }{
+		{"test_a.py", `a, b = shutil.which("Rscript"), which('g++')`, "g++ rscript"},
+		{"test_a.py", "subprocess.run(\r\n    [\r\n        'dot', '-V'])\r\nos.system(f\"xz {a}\")", "dot xz"},
+		{"test_a.py", `Popen(["./build.sh"]), Popen(["bin/tool"]), check_call([sys.executable, "a.py"]), which(f"{a}")`, ""},
+		{"app/__init__.py", `check_output(("git", "log"))`, "git"},
+		{"a_test.go", `exec.LookPath("dot"); exec.CommandContext(t.Context(), "xz"); exec.Command(name, "-v")`, "dot xz"},
+	} {
+		p := Suite{Framework: suiterun.Pytest, Root: tree(t, map[string]string{c.file: c.text})}
+		if strings.HasSuffix(c.file, ".go") {
+			p.Framework = suiterun.Go
+		}
+		if got := strings.Join(p.Uses().Programs, " "); got != c.want {
+			t.Errorf("%q starts %q, want %q", c.text, got, c.want)
+		}
+	}
+}

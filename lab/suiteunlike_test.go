@@ -1,0 +1,45 @@
+package lab_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/labmesh/labmesh/internal/must"
+	"github.com/labmesh/labmesh/lab"
+)
+
+// needsPrograms waits until both workers have begun. json is a module on both.
+const needsPrograms = `import os, shutil, time, unittest
+def setUpModule():
+    open(os.path.join(os.environ["SIGNS"], os.environ["LABMESH_WORKER_ID"]), "w").close()
+    while len(os.listdir(os.environ["SIGNS"])) < 2: time.sleep(0.01)
+class T(unittest.TestCase):
+    def test_good(self): pass
+    def test_needs(self): self.assertEqual(os.system("labtool"), 0)
+    def test_bad(self):
+        if not shutil.which("json"): self.skipTest("not here")
+        self.fail()
+`
+
+func TestASuiteEndsAsOnTheWorkerThatHasItsPrograms(t *testing.T) {
+	t.Parallel()
+	pythonFor(t, "unittest")
+	programs, dir := t.TempDir(), t.TempDir()
+	for _, name := range []string{"labtool", "json"} {
+		must.WriteProgram(t, filepath.Join(programs, name), "#!/bin/sh\n")
+	}
+	places := []lab.Place{{}, {Run: []string{"env", "PATH=" + os.Getenv("PATH") + ":" + programs}}}
+	n := start(t, lab.Config{Nodes: 2, Slots: 1, Place: func(i int) (lab.Place, error) { return places[i], nil }}).Nodes[0]
+	for i := range 8 {
+		must.Do(t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("test_%d.py", i)), []byte(needsPrograms), 0o600))
+	}
+	out, _ := n.Command(t.Context(), "test", "--env", "SIGNS="+t.TempDir(), dir).CombinedOutput() // the counts tell how it ended
+	for _, want := range []string{"16 passed, 8 failed in", `which lacks "json, labtool"`} {
+		if !strings.Contains(string(out), want) {
+			t.Errorf("it does not say %q:\n%s", want, last(string(out), 3000))
+		}
+	}
+}
