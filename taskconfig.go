@@ -87,6 +87,9 @@ const HomeVariable = "MESH_TEST_HOME"
 // StackVariable, in the env of a task, has the limit on the stack of its programs, as ulimit -s takes it.
 const StackVariable = "MESH_TEST_STACK"
 
+// ZoneVariable, in the env of a task, names the time zone of its programs. Unlike TZ it is passed over where a machine lacks that zone.
+const ZoneVariable = "MESH_TEST_ZONE"
+
 // SearchVariable is before the name of one of [SearchPaths] in the env of a task, as in MESH_TEST_PATH=bin:... That lists directories
 // of the bundle, and SearchRest for those that the worker has.
 const (

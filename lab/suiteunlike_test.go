@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/labmesh/labmesh/internal/must"
+	"github.com/labmesh/labmesh/internal/zone"
 	"github.com/labmesh/labmesh/lab"
 )
 
@@ -17,21 +18,25 @@ def setUpModule():
     open(os.path.join(os.environ["SIGNS"], os.environ["LABMESH_WORKER_ID"]), "w").close()
     while len(os.listdir(os.environ["SIGNS"])) < 2: time.sleep(0.01)
 class T(unittest.TestCase):
-    def test_good(self): pass
+    def test_zone(self): self.assertNotEqual(time.timezone, -(11 * 60 + 11) * 60)
     def test_needs(self): self.assertEqual(os.system("labtool"), 0)
     def test_bad(self):
         if not shutil.which("json"): self.skipTest("not here")
         self.fail()
 `
 
+// TestASuiteEndsAsOnTheWorkerThatHasItsPrograms, but not in the time zone of that.
 func TestASuiteEndsAsOnTheWorkerThatHasItsPrograms(t *testing.T) {
 	t.Parallel()
 	pythonFor(t, "unittest")
+	if !zone.Known(zone.System()) {
+		t.Skip("the time zone of this machine has no name")
+	}
 	programs, dir := t.TempDir(), t.TempDir()
 	for _, name := range []string{"labtool", "json"} {
 		must.WriteProgram(t, filepath.Join(programs, name), "#!/bin/sh\n")
 	}
-	places := []lab.Place{{}, {Run: []string{"env", "PATH=" + os.Getenv("PATH") + ":" + programs}}}
+	places := []lab.Place{{}, {Run: []string{"env", "TZ=ODD-11:11", "PATH=" + os.Getenv("PATH") + ":" + programs}}}
 	n := start(t, lab.Config{Nodes: 2, Slots: 1, Place: func(i int) (lab.Place, error) { return places[i], nil }}).Nodes[0]
 	for i := range 8 {
 		must.Do(t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("test_%d.py", i)), []byte(needsPrograms), 0o600))

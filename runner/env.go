@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/zone"
 	"github.com/labmesh/labmesh/process/sandbox"
 	"github.com/labmesh/labmesh/worker"
 )
@@ -120,7 +121,7 @@ func environment(base []string, a worker.Attempt, more []string, over map[string
 	for _, name := range tempVariables {
 		set(name + "=" + tmpdir(a))
 	}
-	for _, v := range append(grouped(a), more...) {
+	for _, v := range slices.Concat(zoned(a, base), grouped(a), more) {
 		set(v)
 	}
 	if a.Installed != nil {
@@ -151,6 +152,16 @@ func environment(base []string, a worker.Attempt, more []string, over map[string
 		"LABMESH_TASK_ID="+string(a.Task.ID),
 		"LABMESH_ATTEMPT="+strconv.Itoa(a.Number),
 		"LABMESH_WORKER_ID="+string(a.Worker))
+}
+
+// zoned has programs run in the zone of [labmesh.ZoneVariable]. Where they do anyway they get no TZ, as at home.
+func zoned(a worker.Attempt, base []string) []string {
+	name := a.Task.Spec.Env[labmesh.ZoneVariable]
+	told := slices.ContainsFunc(base, func(v string) bool { return strings.HasPrefix(v, "TZ=") })
+	if name == "" || !told && name == zone.System() || !zone.Known(name) {
+		return nil
+	}
+	return []string{"TZ=" + name}
 }
 
 // grouped is by what programs that run at the same time on several machines find each other, in the variables of PyTorch.

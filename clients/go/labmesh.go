@@ -340,6 +340,7 @@ const (
 	WorkerOffline       = now.WorkerOffline
 	WorkerQuarantined   = now.WorkerQuarantined
 	WorkerUpdated       = now.WorkerUpdated
+	ZoneVariable        = now.ZoneVariable
 )
 
 // What github.com/labmesh/labmesh has, by the same names.

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/labmesh/labmesh/client"
 	"github.com/labmesh/labmesh/cmd/internal/cli"
 	"github.com/labmesh/labmesh/crontab"
+	"github.com/labmesh/labmesh/internal/zone"
 	"github.com/labmesh/labmesh/taskfile"
 )
 
@@ -287,10 +287,9 @@ func onClock(t time.Time, zone string) string {
 func localZone(lookup func(string) (string, bool)) string {
 	name, ok := lookup("TZ")
 	if name = strings.TrimPrefix(name, ":"); !ok {
-		file, _ := os.Readlink("/etc/localtime") // what is no link names nothing
-		_, name, _ = strings.Cut(file, "zoneinfo/")
+		name = zone.System()
 	}
-	if zone, err := crontab.Zone(name); err != nil || zone == time.UTC || name == "Etc/UTC" {
+	if in, err := crontab.Zone(name); err != nil || in == time.UTC || name == "Etc/UTC" {
 		return ""
 	}
 	return name

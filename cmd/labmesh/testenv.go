@@ -15,6 +15,7 @@ import (
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/cmd/labmesh/detect"
+	"github.com/labmesh/labmesh/internal/zone"
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
 
@@ -149,6 +150,13 @@ func stackThere(task *labmesh.Spec) {
 		setUnlessGiven(task, labmesh.StackVariable, "unlimited")
 	default:
 		setUnlessGiven(task, labmesh.StackVariable, strconv.FormatUint(limit.Cur>>10, 10))
+	}
+}
+
+// zoneThere has tests run in the time zone of this machine: a laptop has that of its place, and a server often UTC.
+func zoneThere(task *labmesh.Spec) {
+	if name := zone.System(); name != "" {
+		setUnlessGiven(task, labmesh.ZoneVariable, name)
 	}
 }
 

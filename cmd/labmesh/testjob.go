@@ -70,6 +70,7 @@ func (r *testRun) resume(ctx context.Context, spec labmesh.Spec, job suiterun.Jo
 	job.Suite, job.Recent, job.Task.Env = "", nil, maps.Clone(job.Task.Env) // they differ with each checkout
 	job.Task.StartAfter, job.Task.Deadline = time.Time{}, time.Time{}       // and these with each try, where they are given as durations
 	delete(job.Task.Env, labmesh.RootVariable)
+	delete(job.Task.Env, labmesh.ZoneVariable)
 	delete(job.Task.Env, suiterun.PytestAt)
 	delete(job.Task.Env, suiterun.HomeHas)
 	delete(job.Task.Env, testOrder)

@@ -104,6 +104,7 @@ func (r *testRun) settle(ctx context.Context, cfg *suiterun.Config, project *det
 	r.activateThere(ctx, &cfg.Task)
 	tellOfHere(cfg, project)
 	stackThere(&cfg.Task)
+	zoneThere(&cfg.Task)
 	nameThere(&cfg.Task, p.Root)
 	installThere(a, &cfg.Task, project.Installed)
 	if project.Unasked != nil {
