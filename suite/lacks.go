@@ -24,7 +24,7 @@ var (
 	// cLack is a header or a library that is missing.
 	cLack = regexp.MustCompile(`\.h(pp)?(: No such file|' file not found)|pkg-config|cannot find -l`)
 	// notThere has the name of a module or a program.
-	notThere = regexp.MustCompile(`No module named '([\w.]+)|No such file or directory: '([\w.+-]+)'|([\w.+-]+)(?:\\?": executable file|: command|:) not found|` +
+	notThere = regexp.MustCompile(`No module named '([\w.]+)|No such file or directory: (?:PosixPath\(|b)?'([\w.+-]+)'|([\w.+-]+)(?:\\?": executable file|: command|:) not found|` +
 		`No package metadata was found for ([\w.-]+)`)
 	// childLacks has a module that a Python which the test has started did not find.
 	childLacks = regexp.MustCompile(`ModuleNotFoundError: No module named \\?'([\w.]+)`)

@@ -77,6 +77,7 @@ func TestACaseGoesWhereItsProgramIs(t *testing.T) {
 		"that mean no program":      {message: "E   RuntimeError: file not found", other: "dot,file"},
 		"that are tested":           {message: "E   assert 'dot not found' in ''", other: "dot"},
 		"beside its module":         {message: noFile, first: "ffmpeg", other: "ffmpeg,twice ffmpeg", moves: true},
+		"that is given as a path":   {message: "[Errno 2] No such file or directory: PosixPath('xz')", other: "xz", moves: true},
 		"that both have":            {message: noFile, first: "ffmpeg,twice ffmpeg"},
 		"a skip that names nothing": {verdict: labmesh.TestSkipped, message: "not here", other: "dot", moves: true},
 		"and a module of that name": {verdict: labmesh.TestSkipped, message: "not here", first: "dot", other: "dot,twice dot", moves: true},
