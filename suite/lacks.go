@@ -38,7 +38,7 @@ var (
 	whichLacks = regexp.MustCompile(`(?:\n>|\n  File .*\n|: in \S+\n) .*\bwhich\(['"]([\w.+-]+)['"]|None = <function which at \w+>\('([\w.+-]+)'`)
 	// noFind is how code says in its own words that it has not found something, and ofProgram that it means a program.
 	noFind    = regexp.MustCompile(`(?i)not ?(be )?found|\bno [\w.+-]+ (was )?found|(not|n't|unable to) (find|locate)|\b(not|n't) (in|on) \$?PATH`)
-	ofProgram = regexp.MustCompile(`(?i:executable|command|program|binary)|\bPATH\b`)
+	ofProgram = regexp.MustCompile(`(?i:executable|command|program|binary|\b(in|on) (the |your |system )*path\.?$)|\bPATH\b`)
 	// helps are those of them without which a sound test fails. Others, such as timeout, excuse nothing.
 	helps = regexp.MustCompile(`^(option (env|env_files|pythonpath|python_paths|django_settings_module|reruns)|mark (flaky|forked|freeze_time|django_db|vcr))$`)
 	// noPlugin is how pytest fails or skips a test for which it lacks a plugin, or is too old.

@@ -73,6 +73,7 @@ func TestACaseGoesWhereItsProgramIs(t *testing.T) {
 		"its result":                {message: ">   subprocess.run([DOT])\n" + none, other: "dot", moves: true},
 		"another None":              {message: ">   open(path)\n" + none, other: "dot"},
 		"words of a library":        {message: "E   a.ExecutableNotFound: failed to execute 'neato'", other: "neato", moves: true},
+		"that end in the path":      {message: `E   FileNotFoundError: [Errno 2] "neato" not found in path.`, other: "neato", moves: true},
 		"of the project":            {message: "E   RuntimeError: dot not found", other: "dot", moves: true},
 		"that mean no program":      {message: "E   RuntimeError: file not found", other: "dot,file"},
 		"that are tested":           {message: "E   assert 'dot not found' in ''", other: "dot"},

@@ -214,6 +214,16 @@ func (o *others) awaited(overhead float64, lacking bool) bool {
 	return false
 }
 
+// answering reports whether a worker is about to say what it has: it has a slot for that.
+func (o *others) answering() bool {
+	for id := range o.asked {
+		if o.begun[id] || o.fleet.busy[id] == 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // unlike reports whether no worker of the same kind has answered.
 func (o *others) unlike(id labmesh.WorkerID) bool {
 	return !slices.ContainsFunc(o.lists, func(l suite.List) bool { return o.fleet.kind(l.By) == o.fleet.kind(id) })

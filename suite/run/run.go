@@ -394,6 +394,10 @@ func (r *runner) show(final bool) {
 			if r.told[res.Case.ID] || again || !res.Verdict.Bad() && !res.Flaky {
 				continue
 			}
+			if !final && res.Lacks() && r.others.answering() {
+				r.seen = -1 // it may yet move
+				continue
+			}
 			r.told[res.Case.ID] = true
 			switch {
 			case res.Flaky:

@@ -166,3 +166,28 @@ func TestAWorkerThatRunsTestsWithoutAModuleIsNamed(t *testing.T) {
 		})
 	}
 }
+
+// TestAFailureThatMayMoveIsNotShownUntilOthersHaveCollected: else a suite that passes would print FAILED.
+func TestAFailureThatMayMoveIsNotShownUntilOthersHaveCollected(t *testing.T) {
+	t.Parallel()
+	const id, noTorch = "test_a.py::test_a", "E   ModuleNotFoundError: No module named 'torch'"
+	for name, c := range map[string]struct {
+		message, secondHas string
+		shown              int
+	}{
+		"it moves":        {noTorch, "torch", 0},
+		"nobody has that": {noTorch, "yaml", 1},
+		"a fault":         {"E   assert 0", "torch", 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newFake("w1", "w2")
+			m.also = map[labmesh.WorkerID]string{"w1": line(id, `,"has":["python 3.11"]`), "w2": line(id, fmt.Sprintf(`,"has":["python 3.11",%q]`, c.secondHas))}
+			m.machines = map[labmesh.WorkerID]fakeMachine{"w1": {lacks: map[string]string{id: c.message}}, "w2": {imports: 5 * time.Second}}
+			cfg, shown := config(m), 0
+			cfg.TestFiles, cfg.Show = 1, func(p run.Progress) { shown += len(p.Failed) }
+			if rep := within(t, m, cfg); shown != c.shown || rep.Counts.Bad != c.shown {
+				t.Errorf("%s: %d shown, with %+v", name, shown, rep.Counts)
+			}
+		})
+	}
+}
