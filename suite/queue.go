@@ -45,7 +45,7 @@ func New(cases []Case, opts Options) *Queue {
 		opts: opts, out: underway{chunks: map[ChunkID]*chunk{}}, known: map[labmesh.WorkerID]*worker{},
 		timing: timing{times: estimate.NewTimes(usual), start: estimate.Start{Seconds: opts.Start}},
 	}
-	q.verdicts = verdicts{opts: &q.opts, byWork: make(map[estimate.Work]*item, len(cases)), called: map[report]string{}, down: map[string]bool{}, subtests: subtests{}}
+	q.verdicts = verdicts{opts: &q.opts, byWork: make(map[estimate.Work]*item, len(cases)), called: map[report]string{}, down: map[string]bool{}, held: map[*item]bool{}, subtests: subtests{}}
 	q.lists, q.skips = lists{q: q, tested: map[string]bool{}, longest: map[series]longest{}, namesakes: map[*item]listers{}}, skips{q: q, undone: undone{}}
 	q.backlog = backlog{together: opts.Together, named: map[string]int{}, chains: map[string][]*item{}}
 	for _, c := range cases {
@@ -86,6 +86,7 @@ func (q *Queue) SetWorkers(ws []Worker) {
 		q.workers = append(q.workers, have)
 	}
 	compare(q.workers)
+	q.verdicts.early = slices.ContainsFunc(ws, func(w Worker) bool { return w.Collects && w.Taken < w.Slots && !w.Hoped })
 	slices.SortFunc(q.workers, func(a, b *worker) int {
 		return cmp.Or(cmp.Compare(b.Speed(), a.Speed()), strings.Compare(string(a.id), string(b.id)))
 	})

@@ -73,6 +73,7 @@ func (s *skips) offer() {
 			s.move(it)
 		}
 	}
+	s.q.verdicts.release()
 	s.runAlone()
 }
 
@@ -138,6 +139,8 @@ func (s *skips) reopen(it *item) {
 	switch {
 	case it.at == retrying:
 		s.q.backlog.take([]*item{it}, 0)
+	case s.q.verdicts.held[it]:
+		delete(s.q.verdicts.held, it)
 	case it.at == settled && it.Bad():
 		s.q.verdicts.lost = max(s.q.verdicts.lost-1, 0)
 	}

@@ -93,6 +93,8 @@ type verdicts struct {
 	down     map[string]bool // what could not be taken down after several tests
 	earlier  []Run           // failures of a command from before the suite was taken up
 	stopped  string          // why no more is to run
+	early    bool            // a worker with a slot is yet to say what it has
+	held     map[*item]bool  // have failed for what that may have, and stop no suite until then
 }
 
 // add makes a case known.
@@ -236,10 +238,13 @@ func notBuilt(r Run) bool {
 // settle says what follows from the last run of a case, and reports whether it is to be tried again.
 func (v *verdicts) settle(it *item) (again bool) {
 	it.at = settled
+	delete(v.held, it)
 	switch {
 	case !it.Verdict.Bad():
 	case len(it.Runs) <= v.opts.Retries && v.stopped == "" && !tornDown(it.Last()):
 		return true
+	case v.early && it.Bad() && it.Lacks():
+		v.held[it] = true
 	case v.opts.FailFast && it.Bad():
 		v.stopped = cmp.Or(v.stopped, failFast)
 	case it.Bad():
@@ -248,6 +253,18 @@ func (v *verdicts) settle(it *item) (again bool) {
 		}
 	}
 	return false
+}
+
+// release lets the failures count that were held, and have not moved, once no more lists are to come.
+func (v *verdicts) release() {
+	if v.early {
+		return
+	}
+	for it := range v.held {
+		if delete(v.held, it); it.at == settled {
+			v.settle(it)
+		}
+	}
 }
 
 // proves reports whether a run says more than one that failed before it. Only a retry can pass for it. A test that skips

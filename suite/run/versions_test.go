@@ -191,3 +191,22 @@ func TestAFailureThatMayMoveIsNotShownUntilOthersHaveCollected(t *testing.T) {
 		})
 	}
 }
+
+func TestAFailureThatMayMoveStopsNoSuiteUntilOthersHaveCollected(t *testing.T) {
+	t.Parallel()
+	const id = "test_a.py::test_a"
+	for _, maxFail := range []int{0, 1} {
+		for secondHas, bad := range map[string]int{"torch": 0, "yaml": 1} {
+			synctest.Test(t, func(t *testing.T) {
+				m := newFake("w1", "w2")
+				m.also = map[labmesh.WorkerID]string{"w1": line(id, `,"has":["python 3.11"]`), "w2": line(id, fmt.Sprintf(`,"has":["python 3.11",%q]`, secondHas))}
+				m.machines = map[labmesh.WorkerID]fakeMachine{"w1": {lacks: map[string]string{id: "E   ModuleNotFoundError: No module named 'torch'"}}, "w2": {imports: 5 * time.Second}}
+				cfg := config(m)
+				cfg.TestFiles, cfg.MaxFail, cfg.FailFast = 1, maxFail, maxFail == 0
+				if rep := within(t, m, cfg); rep.Counts.Bad != bad || rep.Counts.Done() != 1 || (rep.Stopped != "") != (bad > 0) {
+					t.Errorf("--maxfail=%d, beside %s: %+v, stopped by %q", maxFail, secondHas, rep.Counts, rep.Stopped)
+				}
+			})
+		}
+	}
+}
