@@ -30,11 +30,12 @@ const Twice = "twice "
 // Choose notes which of the modules and programs of a project the machine has.
 func (l *List) Choose(imports, programs []string) {
 	l.Imports, l.Programs = nil, nil
+	imported, started := setOf(imports), setOf(programs)
 	for _, name := range l.Has {
-		if slices.Contains(imports, name) {
+		if imported[name] {
 			l.Imports = append(l.Imports, name)
 		}
-		if slices.Contains(programs, strings.TrimPrefix(name, Twice)) {
+		if started[strings.TrimPrefix(name, Twice)] {
 			l.Programs = append(l.Programs, name)
 		}
 	}

@@ -68,7 +68,7 @@ func (c *pyChunk) collectPython(ctx context.Context) (labmesh.Outcome, error) {
 	if e := s.collectionEnded(exit); e != nil {
 		list = append(list, *e)
 	}
-	return c.keepCollected(list, s.found.has(c.a.Owner))
+	return c.keepCollected(list, s.found.has(&c.a))
 }
 
 // cases are the cases with these ids.
@@ -117,7 +117,7 @@ func (s *session) list() worker.Collected {
 			return nil, err
 		}
 		var b bytes.Buffer
-		err = encodeCollected(&b, s.c.a.Secrets, append(chainedFiles(s.c.a.Work(), f.cases(ids)), others...), f.has(s.c.a.Owner))
+		err = encodeCollected(&b, s.c.a.Secrets, append(chainedFiles(s.c.a.Work(), f.cases(ids)), others...), f.has(&s.c.a))
 		return b.Bytes(), err
 	}
 }
@@ -133,7 +133,7 @@ func (c *pyChunk) tellBroken(s *session, exit process.Exit) {
 		return
 	}
 	var b bytes.Buffer
-	err := encodeCollected(&b, c.a.Secrets, slices.Concat(s.found.selfSkipped(c.chunk), s.found.errors(c.chunk), []collected{*why}), s.found.has(c.a.Owner))
+	err := encodeCollected(&b, c.a.Secrets, slices.Concat(s.found.selfSkipped(c.chunk), s.found.errors(c.chunk), []collected{*why}), s.found.has(&c.a))
 	c.a.Collects(func() ([]byte, error) { return b.Bytes(), err })
 }
 

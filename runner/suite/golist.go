@@ -103,7 +103,7 @@ func (c *goChunk) collectGo(ctx context.Context) (labmesh.Outcome, error) {
 		}
 		list, without[i] = append(list, more...), rest
 	}
-	here := new(found).has(c.a.Owner)
+	here := new(found).has(&c.a)
 	if c.a.Collects != nil { // the tests need not wait for the other packages
 		known := slices.Clone(list)
 		c.a.Collects(func() ([]byte, error) {

@@ -23,10 +23,10 @@ type has struct {
 	Unrun    []string `json:"unrun,omitempty"`    // ids of what pytest would run, and unittest does not
 }
 
-// has is that of this machine, where f was found by programs that run as owner.
-func (f *found) has(owner *worker.Owner) has {
+// has is that of this machine, where f was found for an attempt.
+func (f *found) has(a *worker.Attempt) has {
 	user := "user other" // suite/skips.go reads these
-	if owner == nil && os.Geteuid() == 0 {
+	if a.Owner == nil && os.Geteuid() == 0 {
 		user = "user root"
 	}
 	names := append([]string{user}, f.modules...)
@@ -38,7 +38,11 @@ func (f *found) has(owner *worker.Owner) has {
 		names[i] = strings.ToLower(names[i])
 		modules[names[i]] = true
 	}
-	for _, at := range filepath.SplitList(os.Getenv("PATH")) {
+	dirs := filepath.SplitList(os.Getenv("PATH"))
+	if a.Installed != nil {
+		dirs = append(dirs, a.Installed.Bin)
+	}
+	for _, at := range dirs {
 		entries, _ := os.ReadDir(at) // what cannot be read has no programs
 		for _, e := range entries {
 			name := strings.ToLower(e.Name())
