@@ -293,6 +293,8 @@ func TestChunkWaitsForMore(t *testing.T) {
 			a := b.attempt(t, tree, suite.Config{Framework: framework, Share: &alone, CaseTimeout: 1})
 			got := make(chan []string, 1)
 			var over time.Time
+			flushed := false
+			a.Flush = func() { flushed = true }
 			a.Divides = func(work worker.Divisible) {
 				if work == nil {
 					return
@@ -312,6 +314,9 @@ func TestChunkWaitsForMore(t *testing.T) {
 			c := b.run(t, a)
 			if took := <-got; !slices.Equal(took, all[1:]) || !slices.Equal(c.order, all) || c.result.Passed != 3 {
 				t.Errorf("it took on %v and ran %v: %s", took, c.order, c.verdicts())
+			}
+			if !flushed {
+				t.Error("its verdicts waited for others while it waited for more")
 			}
 			if late := time.Since(over); late > time.Second {
 				t.Errorf("it ended %s after it had heard that there is nothing more", late)

@@ -52,6 +52,8 @@ type Attempt struct {
 	// returns at once. An attempt that is taken up again after a restart of the
 	// worker records from the first one on again: what is known is dropped.
 	Record func([]labmesh.TestCase)
+	// Flush has what was recorded go now, and not wait for more. It is nil where nothing waits.
+	Flush func()
 	// RecordRows hands in what a benchmark has measured, in the same way.
 	RecordRows func([]labmesh.BenchRow)
 

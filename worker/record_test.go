@@ -105,6 +105,32 @@ func TestCaseIsOnRecordWithinAFifthOfASecond(t *testing.T) {
 	})
 }
 
+// flushing records a case, and waits for what follows from that.
+type flushing struct{}
+
+func (flushing) Run(ctx context.Context, a worker.Attempt) labmesh.Outcome {
+	time.Sleep(time.Second)
+	a.Record([]labmesh.TestCase{{Name: "last"}})
+	a.Flush()
+	<-ctx.Done()
+	return labmesh.Outcome{OK: true}
+}
+
+func TestACaseThatIsFlushedWaitsForNoOther(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		desk := &workertest.Desk{}
+		_, stop := start(t, dir, 1, desk, flushing{})
+		defer stop()
+		desk.Put(task("a", 0))
+		time.Sleep(time.Second + time.Millisecond)
+		if len(desk.Cases("a")) != 1 {
+			t.Error("it is not on record")
+		}
+	})
+}
+
 func TestCasesThatNobodyWantsAreDropped(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

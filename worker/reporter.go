@@ -77,6 +77,14 @@ func (r *reporter) add(c labmesh.Command, linger time.Duration) {
 	r.nudge()
 }
 
+// flush has what is queued wait no longer for others.
+func (r *reporter) flush() {
+	r.mu.Lock()
+	r.due = time.Now()
+	r.mu.Unlock()
+	r.nudge()
+}
+
 // unsay takes back word of a start that has not gone yet. The caller holds mu.
 func (r *reporter) unsay(s labmesh.StartTask) {
 	newest := max(0, len(r.queue)-unsayMax)

@@ -115,7 +115,7 @@ func (r *run) perform() (o labmesh.Outcome) {
 		return labmesh.Outcome{Cause: labmesh.CauseConfig, Error: fmt.Sprintf("this worker cannot run %s tasks", t.Spec.Kind)}
 	}
 	rec := &recorder{w: w, k: k}
-	a := Attempt{Task: *t, Number: t.Attempt, Worker: w.cfg.Worker, Dir: attemptDir(w.cfg.Dir, k), Output: r.output, Record: rec.cases, RecordRows: rec.rows,
+	a := Attempt{Task: *t, Number: t.Attempt, Worker: w.cfg.Worker, Dir: attemptDir(w.cfg.Dir, k), Output: r.output, Record: rec.cases, Flush: w.reports.flush, RecordRows: rec.rows,
 		Owner: w.cfg.Owner, Unread: w.cfg.Unread, HandsOverSlot: w.Attempts.slotsOf(t) == 1, programs: new(atomic.Int64)}
 	a.Divides = func(work Divisible) {
 		w.Attempts.mu.Lock()

@@ -216,7 +216,9 @@ func (s *session) line(line []byte) {
 		if s.waits() {
 			s.since = time.Time{} // that was no test's time
 		}
-		s.ahead = e.Ahead
+		if s.ahead = e.Ahead; s.waits() && s.c.a.Flush != nil {
+			s.c.a.Flush() // it gets more, or may end, when its verdicts are known
+		}
 	case kindTearDown:
 		s.down = strings.TrimSpace(e.Text)
 	case kindEnd:
