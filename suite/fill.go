@@ -68,7 +68,8 @@ func (p *plan) retries(w *worker) []*item {
 func (p *plan) goal(s slot) (seconds float64, final bool) {
 	rest := p.rest()
 	if s.grows() {
-		return min(max(rest/shareGrowing, growLeast), chunkSecondsMax), false
+		share := shareGrowing*p.sure + shareGrowingGuess*(1-p.sure)
+		return min(max(rest/share, growLeast), chunkSecondsMax), false
 	}
 	least := chunkWorth * s.w.start.Seconds
 	guess, unproved := shareGuess, shareUnproved

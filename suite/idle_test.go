@@ -137,3 +137,16 @@ func TestWhereALongCaseStands(t *testing.T) {
 		}
 	}
 }
+
+// TestInterpretersStayAbreastInAFirstRun: one that runs ahead through quick files cannot come back to help with the slow ones.
+func TestInterpretersStayAbreastInAFirstRun(t *testing.T) {
+	t.Parallel()
+	for from := 0; from <= 75; from += 5 {
+		files := slices.Repeat([][]float64{each(10, 0.005)}, 100)
+		copy(files[from:], slices.Repeat([][]float64{each(10, 0.08)}, 25))
+		m := afterImports(4, 2, false, files...)
+		if must.Do(t, m.run()); m.now > m.ideal()+1 || len(m.chunks) > 2 {
+			t.Errorf("slow from file %d on: %.1f s in %d interpreters, and it could take %.1f", from, m.now, len(m.chunks), m.ideal())
+		}
+	}
+}

@@ -22,6 +22,9 @@ const (
 	growsFor     = 5 * time.Minute
 	shareGrowing = 2.0
 	growLeast    = 0.4
+	// shareGrowingGuess is that where no time is known. A part may then take ten times as long as was thought, and the other
+	// interpreters, which have gone past it, cannot help.
+	shareGrowingGuess = 8.0
 	// seamShare is how many times its share of all that is left it may get, to come to the end of a file that it has begun.
 	// One that another has begun is parted anyway. Of that it gets less: the others go past, and cannot help it later.
 	seamShare       = 1.2

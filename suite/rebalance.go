@@ -39,8 +39,6 @@ const (
 	overPart = 0.85
 	// bondPart is the part of what is set up twice that all must be over sooner for it.
 	bondPart = 0.25
-	// keepPart is for how many parts of its share a slot keeps work that has the whole suite, when others are ready: the rest is dealt out in order.
-	keepPart = 2
 
 	// A case is urgent that takes a part of what is left for all, one in urgentPart, and urgentLeast seconds at least.
 	urgentPart  = 2.0
@@ -210,7 +208,7 @@ func (r rebalance) leave(from, to *slot, slots []slot) (o Order, ok bool) {
 		return o, false
 	}
 	if whole && to.grows() && seconds > growLeast {
-		items = r.plan.parts.leave(c, c.beyond(from.free*from.w.Speed()/float64(keepPart*len(slots)), to, r.plan.urgent), to)
+		items = r.plan.parts.leave(c, c.beyond(c.firstPart(from.free*from.w.Speed()/float64(len(slots))), to, r.plan.urgent), to)
 	}
 	if whole && !to.grows() {
 		seconds = max(seconds, spread(from, slots))
@@ -223,6 +221,14 @@ func (r rebalance) leave(from, to *slot, slots []slot) (o Order, ok bool) {
 	}
 	c.asked = r.now
 	return Order{Release: c.ID, Cases: r.plan.parts.ask(items)}, true
+}
+
+// firstPart is how many seconds of its share a chunk keeps that has the whole suite, when others are ready: the rest is dealt out in order.
+func (c *chunk) firstPart(share float64) float64 {
+	if c.knows() {
+		return share / shareGrowing
+	}
+	return share / shareGrowingGuess
 }
 
 // fresh reports whether a chunk that has the whole suite may be over before another slot is of use, where no times are known: an interpreter is
