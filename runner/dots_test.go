@@ -31,7 +31,8 @@ def test_a(n):
     print(n, end="")
     assert n != 3
 `}
-	for capture, want := range map[string]string{"fd": `test_a.py \.{3}\|F\n(?s:.*)\.{3}\| `, "no": `0\.\|1\.\|2\.\|3F\n(?s:.*)4\.\|5\.\|6\.\|`} {
+	const together = `test_a.py \.{3}\|F\n(?s:.*)\.{3}\| `
+	for capture, want := range map[string]string{"fd": together, "sys": together, "no": `0\.\|1\.\|2\.\|3F\n(?s:.*)4\.\|5\.\|6\.\|`} {
 		c := runChunk(t, tree, suite.Config{Framework: suite.Pytest, Args: ids("--capture=" + capture), Share: &suite.Share{Parts: 1}})
 		if log, err := os.ReadFile(filepath.Join(c.a.Dir, "stdout")); err != nil || !regexp.MustCompile(want).Match(log) {
 			t.Errorf("--capture=%s: %v\n%s", capture, err, log)

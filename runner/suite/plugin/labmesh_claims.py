@@ -71,8 +71,9 @@ class Claims:
             return False
         changed = False
         try:
+            own.locking = fd
             own.flock(fd, LOCK_EX)
-            while True:
+            while own.pread(fd, 1, self._read):
                 data = own.pread(fd, 1 << 20, self._read)
                 data = data[:data.rfind(b"\n") + 1]
                 if not data:
@@ -83,6 +84,7 @@ class Claims:
             come = tests[at:at + self.together(tests, at)] if at < len(tests) else []
             self._events.write(kind, ahead=[self._name(test) for test in come] or [""][:self.patience > 0])
         finally:
+            own.locking = None
             own.flock(fd, LOCK_UN)
         return changed
 

@@ -28,19 +28,31 @@ TORN_DOWN = re.compile(r"\n(in teardown: (?:fixture |tearDown).{0,2000}\n)")  # 
 OF_MACHINE = ("taken", "next port", "binds", "reached", "reads", "writes", "refused")  # kinds of event
 SURROGATE = re.compile("[\ud800-\udfff]")
 
-# Tests may replace these in their modules, and this code runs while their fixtures are up.
-own = SimpleNamespace(open=os.open, write=os.write, pread=os.pread, fstat=os.fstat, getpid=os.getpid, flock=flock, getcwd=os.getcwd, access=os.access,
-                       readlink=os.readlink, dumps=json.JSONEncoder().encode, loads=json.JSONDecoder().decode, clock=time.perf_counter, sleep=time.sleep)
-first_pid = os.getpid()
-first_environment = dict(os.environ)
-here = os.getcwd()  # where the suite is: modules and tests may go elsewhere
-start = os.path.normpath(os.path.join(here, os.environ.pop("MESH_TEST_DIR", ".")))  # where its tests begin
-
 
 def unseen(name: str = "<labmesh_hook>") -> None:
     """Has the code that calls it, with the functions in that, come from no file. Where it runs amid tests, one that measures
     coverage would count it for the project's."""
     _imp._fix_co_filename(sys._getframe(1).f_code, name)  # type: ignore[attr-defined]
+
+
+def encoder() -> "Callable[[object], str]":
+    """What makes JSON of an event. That of json builds itself anew for each, which takes longer than to encode it."""
+    unseen()
+    try:
+        parts = vars(json.encoder)["c_make_encoder"](None, None, json.encoder.encode_basestring_ascii, None, ":", ",", False, False, True)
+    except (KeyError, TypeError):  # as on PyPy
+        return json.JSONEncoder().encode
+    return lambda event: "".join(parts(event, 0))
+
+
+# Tests may replace these in their modules, and this code runs while their fixtures are up.
+own = SimpleNamespace(open=os.open, write=os.write, pread=os.pread, fstat=os.fstat, getpid=os.getpid, flock=flock, getcwd=os.getcwd, access=os.access,
+                       readlink=os.readlink, dumps=encoder(), loads=json.JSONDecoder().decode, clock=time.perf_counter, sleep=time.sleep)
+own.locking = None  # the descriptor whose lock is taken between two tests: that is none of theirs
+first_pid = os.getpid()
+first_environment = dict(os.environ)
+here = os.getcwd()  # where the suite is: modules and tests may go elsewhere
+start = os.path.normpath(os.path.join(here, os.environ.pop("MESH_TEST_DIR", ".")))  # where its tests begin
 
 
 def clock():

@@ -18,7 +18,7 @@ class Locks:
 
     def hear(self, event: str, args: tuple) -> None:
         fd, how = args[:2]
-        if fd in self._asking or how & LOCK_UN:
+        if fd in self._asking or how & LOCK_UN or fd == own.locking:
             return
         path = own.readlink("/proc/self/fd/%d" % fd)
         if path.startswith(self._mine):

@@ -34,5 +34,5 @@ class Dots:
 def gather_dots(config: "Config", clock: "Callable[[], float]") -> None:
     """Not where tests print between the dots."""
     writer = getattr(config.pluginmanager.get_plugin("terminalreporter"), "_tw", None)
-    if writer is not None and hasattr(writer, "_file") and getattr(config.option, "capture", "") == "fd":
+    if writer is not None and hasattr(writer, "_file") and getattr(config.option, "capture", "") in ("fd", "sys"):
         writer._file = Dots(writer._file, clock)

@@ -659,6 +659,7 @@ def main():
     from labmesh_paths import watch_paths
     from labmesh_ports import watch_ports
     from labmesh_restart import Restarts
+    from labmesh_shortcuts import Shortcuts
     from labmesh_start import give_way
     from labmesh_times import Stopwatch
 
@@ -689,7 +690,7 @@ def main():
         own, typed, seat = sys.argv[:], Typed(paths, given), Seat(plan.get("repository", ""))
         typed.as_process()
         plugins = [plugin, plugin.chance, seat, beginning(pytest, typed, seat), hooks(pytest, plugin, typed, seat, needs, cover, machine),
-                   Listing(), Restarts(own, typed.args)]
+                   Listing(), Shortcuts(), Restarts(own, typed.args)]
         try:
             code = int(pytest.main(args, plugins=plugins))
         except Exception as e:  # as for a file that is found open at the end, under -W error: its traceback is too long to be kept
