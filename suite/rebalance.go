@@ -208,7 +208,7 @@ func (r rebalance) leave(from, to *slot, slots []slot) (o Order, ok bool) {
 		return o, false
 	}
 	if whole && to.grows() && seconds > growLeast {
-		items = r.plan.parts.leave(c, c.beyond(c.firstPart(from.free*from.w.Speed()/float64(len(slots))), to, r.plan.urgent), to)
+		items = r.plan.parts.leave(c, c.beyond(firstPart(c, from.free*from.w.Speed()/float64(len(slots))), to, r.plan.urgent), to)
 	}
 	if whole && !to.grows() {
 		seconds = max(seconds, spread(from, slots))
@@ -224,7 +224,7 @@ func (r rebalance) leave(from, to *slot, slots []slot) (o Order, ok bool) {
 }
 
 // firstPart is how many seconds of its share a chunk keeps that has the whole suite, when others are ready: the rest is dealt out in order.
-func (c *chunk) firstPart(share float64) float64 {
+func firstPart(c *chunk, share float64) float64 {
 	if c.knows() {
 		return share / shareGrowing
 	}
