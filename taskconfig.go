@@ -90,6 +90,12 @@ const StackVariable = "MESH_TEST_STACK"
 // ZoneVariable, in the env of a task, names the time zone of its programs. Unlike TZ it is passed over where a machine lacks that zone.
 const ZoneVariable = "MESH_TEST_ZONE"
 
+// LocaleVariable, in the env of a task, has the locale of its programs, as in "LANG=de_DE.UTF-8 LC_TIME=C". What a machine lacks is passed over.
+const LocaleVariable = "MESH_TEST_LOCALE"
+
+// UmaskVariable, in the env of a task, has the umask of its programs in octal. It lets nobody write whom that of the worker does not.
+const UmaskVariable = "MESH_TEST_UMASK"
+
 // SearchVariable is before the name of one of [SearchPaths] in the env of a task, as in MESH_TEST_PATH=bin:... That lists directories
 // of the bundle, and SearchRest for those that the worker has.
 const (

@@ -19,13 +19,15 @@ def setUpModule():
     while len(os.listdir(os.environ["SIGNS"])) < 2: time.sleep(0.01)
 class T(unittest.TestCase):
     def test_zone(self): self.assertNotEqual(time.timezone, -(11 * 60 + 11) * 60)
+    def test_locale(self): self.assertEqual((os.getenv("LC_ALL"), os.getenv("LC_TIME")), (None, "POSIX"))
+    def test_umask(self): self.assertNotEqual(os.popen("umask").read(), "0076\n")
     def test_needs(self): self.assertEqual(os.system("labtool"), 0)
     def test_bad(self):
         if not shutil.which("json"): self.skipTest("not here")
         self.fail()
 `
 
-// TestASuiteEndsAsOnTheWorkerThatHasItsPrograms, but not in the time zone of that.
+// TestASuiteEndsAsOnTheWorkerThatHasItsPrograms, but not with the time zone, locale and umask of that.
 func TestASuiteEndsAsOnTheWorkerThatHasItsPrograms(t *testing.T) {
 	t.Parallel()
 	pythonFor(t, "unittest")
@@ -36,13 +38,15 @@ func TestASuiteEndsAsOnTheWorkerThatHasItsPrograms(t *testing.T) {
 	for _, name := range []string{"labtool", "json"} {
 		must.WriteProgram(t, filepath.Join(programs, name), "#!/bin/sh\n")
 	}
-	places := []lab.Place{{}, {Run: []string{"env", "TZ=ODD-11:11", "PATH=" + os.Getenv("PATH") + ":" + programs}}}
+	places := []lab.Place{{}, {Run: []string{"sh", "-c", `umask 076 && exec env "$@"`, "sh", "LC_ALL=C", "TZ=ODD-11:11", "PATH=" + os.Getenv("PATH") + ":" + programs}}}
 	n := start(t, lab.Config{Nodes: 2, Slots: 1, Place: func(i int) (lab.Place, error) { return places[i], nil }}).Nodes[0]
 	for i := range 8 {
 		must.Do(t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("test_%d.py", i)), []byte(needsPrograms), 0o600))
 	}
-	out, _ := n.Command(t.Context(), "test", "--env", "SIGNS="+t.TempDir(), dir).CombinedOutput() // the counts tell how it ended
-	for _, want := range []string{"16 passed, 8 failed in", `which lacks "json, labtool"`} {
+	cmd := n.Command(t.Context(), "test", "--env", "SIGNS="+t.TempDir(), dir)
+	cmd.Env = append(cmd.Environ(), "LANG=", "LC_ALL=", "LC_TIME=POSIX")
+	out, _ := cmd.CombinedOutput() // the counts tell how it ended
+	for _, want := range []string{"32 passed, 8 failed in", `which lacks "json, labtool"`} {
 		if !strings.Contains(string(out), want) {
 			t.Errorf("it does not say %q:\n%s", want, last(string(out), 3000))
 		}

@@ -1,6 +1,7 @@
 package process
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -15,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/labmesh/labmesh/internal/portable"
 	"github.com/labmesh/labmesh/process/cgroup"
 )
 
@@ -57,6 +59,7 @@ type Config struct {
 // Host runs programs on this machine.
 type Host struct {
 	Inputs Inputs // that others write while programs run
+	Umask  *int   // of programs whose command has none; nil where that is not known
 
 	cfg     Config
 	prefix  string // of the tokens of this life
@@ -91,7 +94,7 @@ func Open(ctx context.Context, cfg Config) (*Host, error) {
 	}
 	var id [8]byte
 	rand.Read(id[:])
-	h := &Host{cfg: cfg, prefix: hex.EncodeToString(id[:]) + "-", boot: bootID()}
+	h := &Host{Umask: cmp.Or(cfg.Umask, portable.Umask()), cfg: cfg, prefix: hex.EncodeToString(id[:]) + "-", boot: bootID()}
 	h.records.dir = dir
 	h.buffers.New = func() any { b := make([]byte, readBytesMax); return &b }
 	if h.kept, err = openKept(ctx, cfg); err != nil {

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/locale"
 	"github.com/labmesh/labmesh/internal/zone"
 	"github.com/labmesh/labmesh/process/sandbox"
 	"github.com/labmesh/labmesh/worker"
@@ -117,7 +118,7 @@ func environment(base []string, a worker.Attempt, more []string, over map[string
 		}
 		env = append(env, v)
 	}
-	env = append(env, base...)
+	env = append(env, locale.Put(base, strings.Fields(a.Task.Spec.Env[labmesh.LocaleVariable]), locale.Installed)...)
 	for _, name := range tempVariables {
 		set(name + "=" + tmpdir(a))
 	}

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -136,7 +137,7 @@ func (l *launcher) ready(a worker.Attempt, p worker.Program) (*ready, error) {
 		c.Attempt, c.Ordinal = a.Program()
 	}
 	c.Label = strings.Join(append([]string{path, c.Dir}, c.Args...), "\x00") // what follows may be done in another way next time
-	l.mask(&c, p.Umask)
+	l.mask(&c, cmp.Or(p.Umask, grantedUmask(a.Task.Spec.Env[labmesh.UmaskVariable], l.host.Umask)))
 	stack(&c, a)
 	why, err := l.shut(&c, a)
 	if err != nil {

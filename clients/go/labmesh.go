@@ -240,6 +240,7 @@ const (
 	LateVariable        = now.LateVariable
 	LevelRaised         = now.LevelRaised
 	LightConfigMax      = now.LightConfigMax
+	LocaleVariable      = now.LocaleVariable
 	MemberBanned        = now.MemberBanned
 	MemberJoined        = now.MemberJoined
 	MeshFounded         = now.MeshFounded
@@ -325,6 +326,7 @@ const (
 	TimedOut            = now.TimedOut
 	TokenKeyMade        = now.TokenKeyMade
 	TooLarge            = now.TooLarge
+	UmaskVariable       = now.UmaskVariable
 	Unavailable         = now.Unavailable
 	UsePeriod           = now.UsePeriod
 	VisibleVariable     = now.VisibleVariable

@@ -3,19 +3,16 @@ package main
 import (
 	"encoding/json"
 	"maps"
-	"math"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"unicode/utf8"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/cmd/labmesh/detect"
-	"github.com/labmesh/labmesh/internal/zone"
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
 
@@ -138,26 +135,6 @@ func tellOfHere(cfg *suiterun.Config, here *detect.Project) {
 		words = append(words, here.Plugins()...)
 	}
 	setUnlessGiven(&cfg.Task, suiterun.HomeHas, strings.Join(words, " "))
-}
-
-// stackThere gives tests as much stack as they have here, where that is more than usual: programs in Fortran often need it.
-func stackThere(task *labmesh.Spec) {
-	const usual = 16 << 20 // on some build servers; elsewhere half of it
-	var limit syscall.Rlimit
-	switch err := syscall.Getrlimit(syscall.RLIMIT_STACK, &limit); {
-	case err != nil || limit.Cur <= usual:
-	case limit.Cur >= math.MaxInt64:
-		setUnlessGiven(task, labmesh.StackVariable, "unlimited")
-	default:
-		setUnlessGiven(task, labmesh.StackVariable, strconv.FormatUint(limit.Cur>>10, 10))
-	}
-}
-
-// zoneThere has tests run in the time zone of this machine: a laptop has that of its place, and a server often UTC.
-func zoneThere(task *labmesh.Spec) {
-	if name := zone.System(); name != "" {
-		setUnlessGiven(task, labmesh.ZoneVariable, name)
-	}
 }
 
 // sourcesShown bounds the directories that the first line names.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/api"
+	"github.com/labmesh/labmesh/internal/locale"
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
 
@@ -62,6 +63,9 @@ func (r *testRun) submit(ctx context.Context, spec labmesh.Spec) (reply api.Subm
 	return reply, err
 }
 
+// ofRunner are the variables that tell of the machine which submits a suite: the next try of a job may have another.
+var ofRunner = []string{labmesh.RootVariable, labmesh.ZoneVariable, labmesh.UmaskVariable, suiterun.PytestAt, suiterun.HomeHas, testOrder}
+
 // resume finds the suite of an earlier try of this job, unless it failed, was cancelled or has lost its report; else it submits spec.
 //
 // The tries have numbered idempotency keys, so two jobs that come at once get one suite. The keys depend on the files and the
@@ -69,11 +73,13 @@ func (r *testRun) submit(ctx context.Context, spec labmesh.Spec) (reply api.Subm
 func (r *testRun) resume(ctx context.Context, spec labmesh.Spec, job suiterun.Job) (api.SubmitReply, error) {
 	job.Suite, job.Recent, job.Task.Env = "", nil, maps.Clone(job.Task.Env) // they differ with each checkout
 	job.Task.StartAfter, job.Task.Deadline = time.Time{}, time.Time{}       // and these with each try, where they are given as durations
-	delete(job.Task.Env, labmesh.RootVariable)
-	delete(job.Task.Env, labmesh.ZoneVariable)
-	delete(job.Task.Env, suiterun.PytestAt)
-	delete(job.Task.Env, suiterun.HomeHas)
-	delete(job.Task.Env, testOrder)
+	for _, name := range ofRunner {
+		delete(job.Task.Env, name)
+	}
+	// A matrix may go by the locale, so that counts. Without one the key is that of an older labmesh.
+	if job.Task.Env[labmesh.LocaleVariable] == locale.Plain {
+		delete(job.Task.Env, labmesh.LocaleVariable)
+	}
 	job.Task.Bundle, job.Imports, job.Programs = r.files, nil, nil // the files tell these, and an older labmesh has none
 	same, err := json.Marshal([]any{r.f.resume, spec.Name, job})
 	if err != nil {

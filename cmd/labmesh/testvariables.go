@@ -15,7 +15,7 @@ import (
 
 var (
 	// ofMachine matches variables of which each machine, shell or run has its own, besides those that tasks have from their node.
-	ofMachine    = regexp.MustCompile(`^((OLD)?PWD|TE?MP(DIR)?|TERM|SHLVL|HOSTNAME|COLUMNS|LINES|(XDG|LC|SSH|LABMESH|PYTEST_XDIST)_.*|PYTEST_(ADDOPTS|CURRENT_TEST|VERSION))$`)
+	ofMachine    = regexp.MustCompile(`^((OLD)?PWD|TE?MP(DIR)?|TERM|SHLVL|HOSTNAME|LANGUAGE|COLUMNS|LINES|(XDG|LC|SSH|LABMESH|PYTEST_XDIST)_.*|PYTEST_(ADDOPTS|CURRENT_TEST|VERSION))$`)
 	variableWord = regexp.MustCompile(`\b[A-Z][A-Z0-9_]{2,}\b`)
 	secretName   = regexp.MustCompile(`TOKEN|SECRET|PASSW|KEY$`)
 )

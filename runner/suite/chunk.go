@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/locale"
 	"github.com/labmesh/labmesh/internal/wildcard"
 	"github.com/labmesh/labmesh/junit"
 	"github.com/labmesh/labmesh/output"
@@ -118,6 +119,9 @@ func newChunk(m Machine, a worker.Attempt, conf Config) (*chunk, error) {
 		c.quarantine[id] = true
 	}
 	c.amongOthers = conf.Suite != "" && a.Task.Spec.Env[labmesh.OthersVariable] != ""
+	if lacked := locale.Lacked(strings.Fields(a.Task.Spec.Env[labmesh.LocaleVariable]), locale.Installed); len(lacked) > 0 {
+		c.warn(fmt.Sprintf("%s lacks a locale, which locale-gen there adds: tests ran without %s", a.Worker, strings.Join(lacked, " ")))
+	}
 	c.conf.Cases = unique(conf.Cases)
 	if (c.conf.Collect || c.conf.Share != nil) && len(c.conf.Paths) == 0 {
 		c.conf.Paths = []string{"."}

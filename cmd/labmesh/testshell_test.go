@@ -1,0 +1,29 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/labmesh/labmesh"
+)
+
+func TestTheLocaleOfHereGoesAlong(t *testing.T) {
+	t.Parallel()
+	type env = map[string]string
+	const german = "de_DE.UTF-8"
+	for name, c := range map[string]struct {
+		here, given env
+		want        string
+	}{
+		"usual":              {env{"LANG": german}, nil, "LANG=" + german},
+		"not installed here": {env{"LANG": "fr_FR.UTF-8"}, nil, ""},
+		"another is given":   {env{"LC_ALL": german}, env{"LANG": "C"}, ""},
+		"a part is sent":     {env{"LANG": "C", "LC_TIME": german}, env{"LANG": "C"}, "LANG=C LC_TIME=" + german},
+		"declined":           {env{"LANG": german}, env{labmesh.LocaleVariable: ""}, ""},
+	} {
+		task := labmesh.Spec{Env: c.given}
+		localeThere(func(name string) string { return c.here[name] }, &task, func() []string { return []string{german} })
+		if got := task.Env[labmesh.LocaleVariable]; got != c.want {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}
