@@ -20,7 +20,10 @@ def setUpModule():
 class T(unittest.TestCase):
     def test_zone(self): self.assertNotEqual(time.timezone, -(11 * 60 + 11) * 60)
     def test_locale(self): self.assertEqual((os.getenv("LC_ALL"), os.getenv("LC_TIME")), (None, "POSIX"))
-    def test_umask(self): self.assertNotEqual(os.popen("umask").read(), "0076\n")
+    def test_umask(self):
+        mask = int(os.popen("umask").read(), 8)
+        self.assertNotEqual(mask, 0o076)
+        self.assertEqual(os.stat(__file__).st_mode & 0o777, 0o644 & ~mask)
     def test_needs(self): self.assertEqual(os.system("labtool"), 0)
     def test_bad(self):
         if not shutil.which("json"): self.skipTest("not here")

@@ -42,20 +42,6 @@ func limits(a worker.Attempt) cgroup.Limits {
 	return cgroup.Limits{CPUs: l.CPUs, Memory: int64(l.MemoryGB * gibBytes), Pids: l.Pids}
 }
 
-// grantedUmask is the umask for a wish by [labmesh.UmaskVariable]; "" where that is the worker's own. Tests write to caches that
-// later tasks trust, so nobody may write whom the worker keeps from it.
-func grantedUmask(wished string, own *int) string {
-	const groupAndOthers, othersWrite = 6, 0o022 // how many bits, and which
-	n, err := strconv.ParseUint(wished, 8, groupAndOthers)
-	if err != nil || own == nil {
-		return ""
-	}
-	if mask := int(n) | *own&othersWrite; mask != *own {
-		return fmt.Sprintf("%03o", mask)
-	}
-	return ""
-}
-
 // mask has c start with a umask.
 func (l *launcher) mask(c *process.Command, umask string) {
 	if umask == "" || runtime.GOOS == "windows" {

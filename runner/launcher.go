@@ -137,7 +137,10 @@ func (l *launcher) ready(a worker.Attempt, p worker.Program) (*ready, error) {
 		c.Attempt, c.Ordinal = a.Program()
 	}
 	c.Label = strings.Join(append([]string{path, c.Dir}, c.Args...), "\x00") // what follows may be done in another way next time
-	l.mask(&c, cmp.Or(p.Umask, grantedUmask(a.Task.Spec.Env[labmesh.UmaskVariable], l.host.Umask)))
+	if mask, other := a.Umask(l.host.Umask); other {
+		p.Umask = cmp.Or(p.Umask, fmt.Sprintf("%03o", mask))
+	}
+	l.mask(&c, p.Umask)
 	stack(&c, a)
 	why, err := l.shut(&c, a)
 	if err != nil {

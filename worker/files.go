@@ -74,7 +74,7 @@ func unpack(ctx context.Context, files Files, a Attempt) (o labmesh.Outcome, fai
 		err = files.Unpack(bounded, id, a.Work())
 	}
 	if err == nil {
-		err = a.Owner.handOver(a.Work())
+		err = errors.Join(remask(a), a.Owner.handOver(a.Work()))
 	}
 	if err == nil {
 		err = os.WriteFile(marker, nil, 0o600)

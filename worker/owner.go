@@ -77,8 +77,7 @@ func (o *Owner) handOver(dir string) error {
 			return err
 		}
 		if info, ierr := e.Info(); ierr == nil && e.Type()&fs.ModeSymlink == 0 {
-			own := info.Mode().Perm() & 0o500 // this process's umask leaves nothing to others: they get what they usually have
-			err = os.Chmod(path, info.Mode().Perm()|own>>3|own>>6)
+			err = os.Chmod(path, readable(info.Mode())) // this process's umask leaves nothing to others: they get what they usually have
 		}
 		return errors.Join(err, os.Lchown(path, o.UID, o.GID))
 	})
