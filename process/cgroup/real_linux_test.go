@@ -153,6 +153,7 @@ func TestALeafIsUsedAgain(t *testing.T) {
 		p := open(t, kind)
 		l := take(t, p, Limits{})
 		start(t, l, "exit 0")()
+		until(t, "it is empty", l.Empty) // Linux may count a process a moment after its end, and a leaf that is killed is not used again
 		name := l.Name()
 		must.Do(t, l.Give())
 		again := take(t, p, Limits{})
