@@ -64,7 +64,7 @@ func (r *testRun) submit(ctx context.Context, spec labmesh.Spec) (reply api.Subm
 }
 
 // ofRunner are the variables that tell of the machine which submits a suite: the next try of a job may have another.
-var ofRunner = []string{labmesh.RootVariable, labmesh.ZoneVariable, labmesh.UmaskVariable, suiterun.PytestAt, suiterun.HomeHas, testOrder}
+var ofRunner = []string{labmesh.RootVariable, labmesh.ZoneVariable, labmesh.UmaskVariable, testOpenFiles, suiterun.PytestAt, suiterun.HomeHas, testOrder}
 
 // resume finds the suite of an earlier try of this job, unless it failed, was cancelled or has lost its report; else it submits spec.
 //

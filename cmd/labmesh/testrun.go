@@ -103,7 +103,7 @@ func (r *testRun) settle(ctx context.Context, cfg *suiterun.Config, project *det
 	r.searchThere(&cfg.Task)
 	r.activateThere(ctx, &cfg.Task)
 	tellOfHere(cfg, project)
-	shellThere(a, &cfg.Task)
+	shellThere(ctx, a, cfg)
 	nameThere(&cfg.Task, p.Root)
 	installThere(a, &cfg.Task, project.Installed)
 	if project.Unasked != nil {

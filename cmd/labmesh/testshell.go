@@ -1,8 +1,10 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"math"
+	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,10 +14,18 @@ import (
 	"github.com/labmesh/labmesh/internal/locale"
 	"github.com/labmesh/labmesh/internal/portable"
 	"github.com/labmesh/labmesh/internal/zone"
+	suiterun "github.com/labmesh/labmesh/suite/run"
 )
 
+// testOpenFiles is how many files Python may have open.
+const testOpenFiles = "MESH_TEST_OPEN_FILES"
+
 // shellThere gives tests what they inherit from the shell here. A laptop has the zone and language of its owner, and a server often none.
-func shellThere(a *app, task *labmesh.Spec) {
+func shellThere(ctx context.Context, a *app, cfg *suiterun.Config) {
+	task := &cfg.Task
+	if cfg.Framework == suiterun.Pytest || cfg.Framework == suiterun.Unittest {
+		openFilesThere(ctx, task)
+	}
 	stackThere(task)
 	localeThere(a.getenv, task, locale.Installed)
 	if name := zone.System(); name != "" {
@@ -50,5 +60,13 @@ func stackThere(task *labmesh.Spec) {
 		setUnlessGiven(task, labmesh.StackVariable, "unlimited")
 	default:
 		setUnlessGiven(task, labmesh.StackVariable, strconv.FormatUint(limit.Cur>>10, 10))
+	}
+}
+
+// openFilesThere gives tests the limit on open files that they have here: a service has 64 times that of a terminal. It asks a child,
+// since Go has raised that of this process.
+func openFilesThere(ctx context.Context, task *labmesh.Spec) {
+	if limit, err := exec.CommandContext(ctx, "/bin/sh", "-c", "ulimit -S -n").Output(); err == nil {
+		setUnlessGiven(task, testOpenFiles, strings.TrimSpace(string(limit)))
 	}
 }

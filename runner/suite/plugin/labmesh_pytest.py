@@ -655,6 +655,7 @@ def main():
     from labmesh_compiled import keep_compiled, keep_rewritten
     from labmesh_fixtures import Fixtures
     from labmesh_installed import install
+    from labmesh_limits import limit_open_files
     from labmesh_listing import Listing
     from labmesh_paths import watch_paths
     from labmesh_ports import watch_ports
@@ -666,6 +667,7 @@ def main():
     plan = helpers.load_plan()
     events = helpers.Events(plan["events"], watch_ports)
     sys.path.remove(HERE)
+    limit_open_files()
     helpers.enter()
     give_way()
     install(plan)

@@ -14,12 +14,14 @@ from labmesh_claims import Claims
 from labmesh_compiled import keep_compiled
 from labmesh_exit import leave, note_threads
 from labmesh_installed import install
+from labmesh_limits import limit_open_files
 from labmesh_listing import Listing
 from labmesh_paths import watch_paths
 from labmesh_ports import watch_ports
 
 sys.path.remove(HERE)
 if __name__ == "__main__":  # a child that is spawned has the path of its parent
+    limit_open_files()
     helpers.enter()
 
 import argparse
