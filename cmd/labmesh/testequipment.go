@@ -30,6 +30,7 @@ var plainWords = strings.Fields("file test tests data time link users login top 
 type equipment struct {
 	programs []string // the directories of its PATH
 	modules  []string // and those in which its Python finds what was installed
+	home     string
 	there    []string // see [suiterun.Report.Had]
 }
 

@@ -193,11 +193,27 @@ func (h *hinter) unbuilt(message string) []string {
 func (h *hinter) ofMachine(message string) []string {
 	reason := junit.Reason(message)
 	if m := noPath.FindStringSubmatch(reason); m != nil {
-		if name := strings.Join(m[1:], ""); present("/", name) == name && !fixedPath.MatchString(name) {
-			return []string{printable(name) + " is on this machine, and not on that worker: name it by a relative path within what is sent, or choose workers by --tag"}
+		const remedy = ": name it by a relative path within what is sent, or choose workers by --tag"
+		name := strings.Join(m[1:], "")
+		switch own := inHome(h.has.home, name); {
+		case fixedPath.MatchString(name):
+		case present("/", name) == name:
+			return []string{printable(name) + " is on this machine, and not on that worker" + remedy}
+		case own != "":
+			return []string{"it may mean ~/" + printable(own) + ", which is in your home, and not in that of the worker" + remedy}
 		}
 	}
 	return append(h.has.lacked(failedFor, reason), h.has.lacked(notStarted, message)...)
+}
+
+// inHome is the longest end of a path that a home has, "" for none. The name of a file alone says too little.
+func inHome(home, name string) string {
+	for _, end, _ := strings.Cut(path.Clean(name), "/"); home != "" && strings.Contains(end, "/"); _, end, _ = strings.Cut(end, "/") {
+		if present(home, end) == end {
+			return end
+		}
+	}
+	return ""
 }
 
 // ofPackage is a guess where a file is missed under a name that tells nothing.

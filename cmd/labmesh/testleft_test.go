@@ -119,7 +119,7 @@ func TestASkipForWhatThisMachineHasGetsAHint(t *testing.T) {
 		"got empty parameter set for (f)": "--include m.pt",
 	} {
 		skipped := suite.Result{Verdict: labmesh.TestSkipped, Runs: []suite.Run{{TestCase: labmesh.TestCase{Message: why}}}}
-		h := hinter{ship: &shipping{root: root, leftOut: []string{".cache/", "dist/", "m.pt"}}, here: root, has: equipment{[]string{root + "/bin"}, []string{root + "/site"}, []string{"postgres"}}}
+		h := hinter{ship: &shipping{root: root, leftOut: []string{".cache/", "dist/", "m.pt"}}, here: root, has: equipment{programs: []string{root + "/bin"}, modules: []string{root + "/site"}, there: []string{"postgres"}}}
 		got := h.ofSkips([]suite.Result{skipped, skipped})
 		if len(got) != min(len(want), 1) || !strings.Contains(strings.Join(got, ""), want) {
 			t.Errorf("%s: %q", why, got)

@@ -117,7 +117,7 @@ func (r *testRun) settle(ctx context.Context, cfg *suiterun.Config, project *det
 			a.note("labmesh: %s is installed here with compiled code, which is not sent: each worker needs its own build, and tests that", d.Name)
 		}
 	}
-	r.here = equipment{programs: filepath.SplitList(a.getenv("PATH")), modules: project.Packages}
+	r.here = equipment{programs: filepath.SplitList(a.getenv("PATH")), modules: project.Packages, home: a.getenv("HOME")}
 	r.stays = func(name string) bool { return staysHere(a, &cfg.Task, name) }
 	r.noteTools(&cfg.Task)
 }

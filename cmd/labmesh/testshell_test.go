@@ -1,9 +1,13 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/must"
 )
 
 func TestTheLocaleOfHereGoesAlong(t *testing.T) {
@@ -24,6 +28,20 @@ func TestTheLocaleOfHereGoesAlong(t *testing.T) {
 		localeThere(func(name string) string { return c.here[name] }, &task, func() []string { return []string{german} })
 		if got := task.Env[labmesh.LocaleVariable]; got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestAHintNamesWhatOnlyTheHomeHereHas(t *testing.T) {
+	t.Parallel()
+	h := hinter{has: equipment{home: t.TempDir()}}
+	must.Do(t, os.MkdirAll(filepath.Join(h.has.home, "data", "scans"), 0o700))
+	for missed, want := range map[string]string{
+		"/var/lib/lab/data/scans": "it may mean ~/data/scans", "/var/lib/lab/data/other": "", "/srv/lab/data": "", "/tmp/x/data/scans": "",
+	} {
+		hints := h.ofMachine("FileNotFoundError: [Errno 2] No such file or directory: '" + missed + "'")
+		if got, _, _ := strings.Cut(strings.Join(hints, "\n"), ","); got != want {
+			t.Errorf("%s: %q", missed, hints)
 		}
 	}
 }
