@@ -48,7 +48,7 @@ func TestASuiteEndsAsOnTheWorkerThatHasItsPrograms(t *testing.T) {
 		must.Do(t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("test_%d.py", i)), []byte(needsPrograms), 0o600))
 	}
 	cmd := n.Command(t.Context(), "test", "--env", "SIGNS="+t.TempDir(), dir)
-	cmd.Env = append(cmd.Environ(), "LANG=", "LC_ALL=", "LC_TIME=POSIX")
+	cmd.Env = append(cmd.Environ(), "LANG=C", "LC_ALL=", "LC_TIME=POSIX")
 	out, _ := cmd.CombinedOutput() // the counts tell how it ended
 	for _, want := range []string{"40 passed, 8 failed in", `which lacks "json, labtool"`} {
 		if !strings.Contains(string(out), want) {

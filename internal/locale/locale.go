@@ -52,7 +52,7 @@ func Usable(variables []string, installed func() []string) (usable []string) {
 		name, value, _ := strings.Cut(v, "=")
 		switch {
 		case !slices.Contains(Names, name):
-		case name == "LANGUAGE" || v == Plain || has(installed, value):
+		case name == "LANGUAGE" || has(installed, value):
 			usable = append(usable, v)
 		case name == "LANG" || name == "LC_ALL":
 			return nil
@@ -61,8 +61,11 @@ func Usable(variables []string, installed func() []string) (usable []string) {
 	return usable
 }
 
-// Lacked are those that are not [Usable].
+// Lacked are those that are not [Usable], where somebody has chosen them.
 func Lacked(variables []string, installed func() []string) []string {
+	if slices.Equal(variables, []string{Plain}) {
+		return nil
+	}
 	usable := Usable(variables, installed)
 	return slices.DeleteFunc(slices.Clone(variables), func(v string) bool { return slices.Contains(usable, v) })
 }
