@@ -11,8 +11,8 @@ import (
 var starters = []string{"which(", "find_executable(", "subprocess.run(", "subprocess.call(", "Popen(", "check_output(", "check_call(", "os.system(",
 	"getoutput(", "subprocess_exec(", "LookPath(", "exec.Command(", "exec.CommandContext("}
 
-// started has that name, in what follows such a call. A path is none: only PATH is compared.
-var started = regexp.MustCompile(`^(?:ctx,|t\.Context\(\),)?[\s\[(]*f?["'](\w[\w.+-]{0,39})["' ]`)
+// started has that name, in what follows such a call, or "sh -c" there. A path is none: only PATH is compared.
+var started = regexp.MustCompile(`^(?:ctx,|t\.Context\(\),)?[\s\[(]*(?:["'](?:/bin/)?(?:ba)?sh["'],\s*["']-\w*c["'],\s*)?f?["'\x60](\w[\w.+-]{0,39})["'\x60 ]`)
 
 // startedWithin is how many bytes after the call it is looked for.
 const startedWithin = 120

@@ -15,6 +15,7 @@ func TestTheProgramsThatAProjectStartsAreFound(t *testing.T) {
 		{"test_a.py", `Popen(["./build.sh"]), Popen(["bin/tool"]), check_call([sys.executable, "a.py"]), which(f"{a}")`, ""},
 		{"app/__init__.py", `check_output(("git", "log"))`, "git"},
 		{"a_test.go", `exec.LookPath("dot"); exec.CommandContext(t.Context(), "xz"); exec.Command(name, "-v")`, "dot xz"},
+		{"a_test.go", "exec.Command(\"sh\", \"-c\", `dot -V`); exec.Command(\"/bin/bash\", \"-ec\", \"xz a\"); exec.Command(\"bash\", \"-c\", line)", "bash dot xz"},
 	} {
 		p := Suite{Framework: suiterun.Pytest, Root: tree(t, map[string]string{c.file: c.text})}
 		if strings.HasSuffix(c.file, ".go") {
