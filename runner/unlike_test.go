@@ -145,11 +145,19 @@ func TestAFailureSaysWhatItsWorkerLacks(t *testing.T) {
 	}
 }
 
-func TestAnExpectedFailureNamesTheModuleThatItLacked(t *testing.T) {
+func TestAnExpectedFailureNamesWhatItLacked(t *testing.T) {
 	t.Parallel()
 	needPytest(t)
-	const text = "import pytest\npytestmark = pytest.mark.xfail(reason='later')\ndef test_a(): import nowhere\ndef test_b(): assert 0\n"
-	c := runChunk(t, map[string]string{"test_a.py": text}, suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_a test_a.py::test_b")})
+	const text = `import pytest, subprocess
+pytestmark = pytest.mark.xfail(reason='later')
+def test_a(): import nowhere
+def test_b(tmp_path): open(tmp_path / "none")
+def test_c(): subprocess.run(["nowhere"])
+def test_d(): subprocess.run("nowhere", shell=True, check=True)
+`
+	c := runChunk(t, map[string]string{"test_a.py": text}, suite.Config{Framework: suite.Pytest, Share: &suite.Share{Parts: 1}})
+	c.want(t, "test_a.py::test_c", labmesh.TestXFailed, "No such file or directory: 'nowhere'")
+	c.want(t, "test_a.py::test_d", labmesh.TestXFailed, "status 127")
 	c.want(t, "test_a.py::test_a", labmesh.TestXFailed, "later\nModuleNotFoundError: No module named 'nowhere'")
 	if message := c.cases["test_a.py::test_b"].Message; message != "later" {
 		t.Errorf("%q", message)

@@ -1,4 +1,5 @@
 """What the reports of pytest say about a test. Suites and plugins may put any object where pytest has a text."""
+import re
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -53,6 +54,8 @@ def reason(report):
 
 # How verdicts rank: what comes later in a test makes one worse, never better.
 RANKS = ("passed", "xpassed", "skipped", "xfailed", "error", "failed")
+# An error for want of a module or a program, which another worker may have.
+LACKS = re.compile(r"(ModuleNotFound|[\w.]*PackageNotFound)Error|FileNotFoundError: .*: '[^/]*'$|subprocess.CalledProcessError: .* 127.$")
 
 
 def verdict_of(report):
@@ -65,7 +68,7 @@ def verdict_of(report):
         return "error", "in %s: %s%s%s" % (report.when, getattr(report, "labmesh_of", ""), report.longrepr, getattr(report, "labmesh_also", ""))
     if report.skipped and expected:
         error = str(getattr(getattr(report.longrepr, "reprcrash", None), "message", "")).partition("\n")[0]
-        return "xfailed", expected + ("\n" + error if error.startswith("ModuleNotFoundError") else "")  # another worker may have it
+        return "xfailed", expected + ("\n" + error if LACKS.match(error) else "")
     if report.skipped:
         return "skipped", reason(report)
     if report.when == "call" and expected:
