@@ -180,6 +180,7 @@ type Run struct {
 	Properties []junit.Property `json:"properties,omitempty"` // that the test has recorded
 
 	undone string // see [undone.of]
+	within []want // see [failedSubs.wants]
 }
 
 // runOf is the run of which a record tells.

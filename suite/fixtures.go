@@ -44,7 +44,14 @@ func RunSkipsAgain(q *Queue, told func() []Fixtures) (again int) {
 func (s *skips) mayRunAlone(it *item, able []elsewhere, ran parts) (workers listers, may bool) {
 	last := it.Last()
 	if at := slices.IndexFunc(able, func(a elsewhere) bool { return strings.Contains(last.Message, a.reason) }); at >= 0 {
-		return able[at].workers, true
+		var lacking listers // it has failed there for something else
+		for _, r := range it.Left {
+			if r.Verdict.Bad() {
+				lacking |= s.q.meet(r.Worker).self
+			}
+		}
+		workers = able[at].workers &^ lacking
+		return workers, workers != 0 || lacking == 0
 	}
 	return s.q.meet(last.Worker).self, ran.beside(last.Task) && junit.TriedInVain(last.Message)
 }

@@ -73,6 +73,18 @@ func TestWhatAFixtureSkippedRunsWhereItWasSetUp(t *testing.T) {
 	}
 }
 
+func TestASkipDoesNotGoBackToWhereItLackedSomething(t *testing.T) {
+	t.Parallel()
+	q := twoRuns{framework: "pytest", poor: "T error " + noDot, rich: "T skipped reserved", opts: suite.Options{Divisible: true}}.queue(t, false)
+	told := []suite.Fixtures{
+		{Source: suite.Source{Task: "poor", Worker: "poor"}, SetUp: []string{"rig"}},
+		{Source: suite.Source{Task: "rich", Worker: "rich"}, SkippedBy: map[string]string{"rig": "reserved"}},
+	}
+	if again := suite.RunSkipsAgain(q, func() []suite.Fixtures { return told }); again != 0 {
+		t.Errorf("%d run again", again)
+	}
+}
+
 func TestAChainRunsAgainWithWhatItSkipped(t *testing.T) {
 	t.Parallel()
 	var cases []suite.Case

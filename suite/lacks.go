@@ -78,9 +78,11 @@ type want struct {
 // wantOf reads that from its reason. An error that led to another one does not count: the fault may be in the code that does without.
 func wantOf(r Run) want {
 	switch starved := noMemory.FindStringSubmatch(r.Message); {
-	case starved != nil && r.Verdict.Bad() && !tornDown(r):
+	case !r.Verdict.Bad(), junit.SharedTearDown(r.Message) != "": // what tests share may check them all as it ends
+		return want{}
+	case starved != nil:
 		return want{memory: true, gpu: starved[1] != ""}
-	case r.Verdict != labmesh.TestFailed && r.Verdict != labmesh.TestError, tornDown(r):
+	case r.Verdict == labmesh.TestTimeout, r.Verdict == labmesh.TestCrashed && r.Framework != "go": // Go crashes by panic(err) and log.Fatal
 		return want{}
 	case r.Verdict == labmesh.TestError && unbuilt(r.Message):
 		return want{build: true, c: !goLack.MatchString(r.Message)}
@@ -169,6 +171,11 @@ func (m *machine) supplies(other *machine, w want) bool {
 		suits && !beyond(other.traits, m.traits) // else the fault may be in code for a device or platform
 }
 
+// makesUp reports whether it may have anything for which a run, or a subtest of that, has failed on another.
+func (m *machine) makesUp(other *machine, r Run) bool {
+	return m.supplies(other, wantOf(r)) || slices.ContainsFunc(r.within, func(w want) bool { return m.supplies(other, w) })
+}
+
 // larger reports whether one memory is worth a try where another ran out. Machines that are alike differ by a few percent.
 func larger(gb, than float64) bool { return than > 0 && gb >= 1.25*than }
 
@@ -195,7 +202,7 @@ func (e CollectError) Unbuilt() bool {
 
 // movable reports whether a run may say more of its machine than of its test.
 func movable(r Run) bool {
-	return r.Verdict == labmesh.TestSkipped || r.undone != "" || wantOf(r) != want{}
+	return r.Verdict == labmesh.TestSkipped || r.undone != "" || len(r.within) > 0 || wantOf(r) != want{}
 }
 
 // Lacks reports whether each run of the case was skipped, also in part, or has failed for what another worker may have.

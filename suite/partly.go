@@ -30,7 +30,7 @@ func (u undone) of(run Run) string {
 		return ""
 	}
 	name, sub, within := strings.Cut(run.Name, "/")
-	test := report{work(run.File, name, ""), run.Task}
+	test := reportOf(run, name)
 	if within {
 		if run.Verdict == labmesh.TestSkipped && len(u[test]) < undoneMax {
 			u[test] += sub + ": " + run.Message + "\n"
@@ -46,7 +46,8 @@ func (u undone) of(run Run) string {
 
 // completes reports whether a machine may do what a run has left undone on another.
 func (m *machine) completes(other *machine, it *item, r Run) bool {
-	if module := noModule.FindStringSubmatch(r.undone); module != nil && m.hasWord(other, module[2]) {
+	name, top := lacked(r.undone, r.undone)
+	if m.alone(other, name) || m.alone(other, top) || noCommand.MatchString(r.undone) && m.offersMore(other) {
 		return true // a mark may expect another error
 	}
 	return it.excused&m.self == 0 && (m.hasNamed(other, r.undone) || r.Framework == "pytest" && m.offersMore(other) ||
@@ -70,7 +71,7 @@ func (v *verdicts) ranElsewhere(it *item, r Run) (stays bool) {
 func inPart(r *Result) []Run {
 	if r.Verdict == "" || r.Verdict == labmesh.TestSkipped {
 		for at, run := range slices.Backward(r.Left) {
-			if run.undone != "" {
+			if run.undone != "" || run.Verdict == labmesh.TestPassed {
 				return r.Left[at : at+1]
 			}
 		}

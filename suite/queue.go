@@ -46,7 +46,7 @@ func New(cases []Case, opts Options) *Queue {
 		timing: timing{times: estimate.NewTimes(usual), start: estimate.Start{Seconds: opts.Start}},
 	}
 	q.verdicts = verdicts{opts: &q.opts, byWork: make(map[estimate.Work]*item, len(cases)), called: map[report]string{}, down: map[string]bool{}, held: map[*item]bool{}, subtests: subtests{}}
-	q.lists, q.skips = lists{q: q, tested: map[string]bool{}, longest: map[series]longest{}, namesakes: map[*item]listers{}}, skips{q: q, undone: undone{}}
+	q.lists, q.skips = lists{q: q, tested: map[string]bool{}, longest: map[series]longest{}, namesakes: map[*item]listers{}}, skips{q: q, undone: undone{}, subs: failedSubs{}}
 	q.backlog = backlog{together: opts.Together, named: map[string]int{}, chains: map[string][]*item{}}
 	for _, c := range cases {
 		if q.verdicts.byWork[c.work()] != nil {
@@ -235,9 +235,10 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 	}
 	it := q.verdicts.of(c, src, &tc)
 	run := runOf(tc, src)
-	if why := q.skips.undone.of(run); !it.Case.Chained && !it.Case.Whole && q.opts.Together == "" {
+	if why := q.skips.undone.of(run); !it.Case.Chained && !it.Case.Whole && (q.opts.Together == "" || tc.Framework == "go") {
 		run.undone = why
 	}
+	run.within = q.skips.subs.wants(run)
 	predicted, mine := c.left[it]
 	namesake := mine && q.lists.namesake(it, c.worker)
 	if q.lists.void(it, c.worker, tc.Verdict) && !namesake {
@@ -277,7 +278,8 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 	if q.verdicts.ran(it, run, mine || inChain) && !q.backlog.cuts(it) {
 		q.backlog.retry(it)
 	}
-	if mine && (tc.Verdict != labmesh.TestPassed || namesake || run.undone != "") {
+	q.skips.subs.add(it, run)
+	if mine && (tc.Verdict != labmesh.TestPassed || namesake || run.undone != "" || q.opts.Together != "") {
 		q.skips.open = append(q.skips.open, it)
 		q.skips.suspect(it, run)
 		q.skips.uncompared = q.skips.uncompared || tc.Verdict == labmesh.TestSkipped && q.opts.Divisible

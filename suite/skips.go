@@ -35,6 +35,7 @@ type skips struct {
 	open []*item // to be looked at
 
 	undone     undone
+	subs       failedSubs
 	suspects   []suspect
 	uncompared bool // a case of Python was skipped since [RunSkipsAgain]
 }
@@ -54,6 +55,7 @@ func (s *skips) offer() {
 	if s.open = nil; s.q.verdicts.stopped != "" {
 		return
 	}
+	moved := map[int]bool{} // groups that were looked at
 	for _, it := range open {
 		switch {
 		case it.Verdict == "" && it.hoped != 0:
@@ -61,30 +63,34 @@ func (s *skips) offer() {
 		case it.at != settled && it.at != retrying || it.strange || it.Case.Skipped != "":
 		case len(it.Runs) == 1 && s.q.lists.void(it, s.q.meet(it.Last().Worker), it.Verdict):
 			s.reopen(it)
-		case it.Verdict == labmesh.TestPassed && it.Last().undone == "":
+		case it.Verdict == labmesh.TestPassed && it.Last().undone == "" && s.q.opts.Together == "":
 		case len(it.Runs) == 1 && (it.Verdict == labmesh.TestXFailed || it.Verdict == labmesh.TestXPassed) && s.q.meet(it.Last().Worker).excuses(it):
 			s.reopen(it)
 		case it.flaky < s.q.Counts().Flaky && it.Verdict == labmesh.TestSkipped && dependent(it.Last()):
 			it.flaky = s.q.Counts().Flaky
 			s.reopen(it)
-		case s.q.opts.Together != "":
-			s.move(s.q.backlog.groups[it.group].all...)
-		default:
+		case s.q.opts.Together == "":
 			s.move(it)
+		case !moved[it.group]:
+			moved[it.group] = true
+			s.move(s.q.backlog.groups[it.group].all...)
 		}
 	}
 	s.q.verdicts.release()
 	s.runAlone()
 }
 
-// move gives cases to others if all were skipped or lacked something, and there is hope for any.
+// move gives cases to others if there is hope for any that was skipped or lacked something. The rest run again with them, so none
+// of these may have failed.
 func (s *skips) move(items ...*item) {
 	var hoped listers
 	for _, it := range slices.Backward(items) {
-		if it.at == out || !it.Lacks() {
+		switch {
+		case it.at != out && it.Lacks():
+			hoped |= s.hope(it)
+		case it.at != settled || it.Verdict.Bad() || it.Flaky:
 			return
 		}
-		hoped |= s.hope(it)
 	}
 	if hoped == 0 {
 		return
@@ -130,6 +136,7 @@ func (s *skips) passBack(it *item, r Run) bool {
 func (s *skips) again(it *item) {
 	for _, r := range it.Runs {
 		it.Left, it.tried = append(it.Left, r), it.tried|s.q.meet(r.Worker).self
+		s.subs.takeBack(r, &s.q.verdicts)
 	}
 	s.reopen(it)
 }
@@ -161,10 +168,14 @@ func (s *skips) hope(it *item) (hoped listers) {
 // may reports whether a worker may run a case which was skipped: it is without the mark that others have on it, or has more than
 // each that skipped it. Of one that failed it must have what was wanted.
 func (s *skips) may(w *worker, it *item) bool {
-	return w.self&^(it.lacks|it.marks|it.tried) != 0 && !slices.ContainsFunc(slices.Concat(it.Left, it.Runs), func(r Run) bool {
+	marks := it.marks
+	if it.Verdict.Bad() && s.q.meet(it.Last().Worker).marked(it) {
+		marks = 0 // the set-up of its class has failed
+	}
+	return w.self&^(it.lacks|marks|it.tried) != 0 && !slices.ContainsFunc(slices.Concat(it.Left, it.Runs), func(r Run) bool {
 		other := s.q.meet(r.Worker)
 		if r.Verdict.Bad() {
-			return other == w || !w.supplies(&other.machine, wantOf(r))
+			return other == w || !w.makesUp(&other.machine, r)
 		}
 		if w.host != other.host && namesData(cmp.Or(r.undone, r.Message), r.Seconds) && it.excused&w.self == 0 {
 			return false
@@ -180,7 +191,7 @@ func (s *skips) may(w *worker, it *item) bool {
 // at this very case, the case may be why: that is no skip.
 func (s *skips) final(it *item) Result {
 	r := it.Result
-	if at := slices.IndexFunc(r.Left, func(failed Run) bool { return s.stands(failed, r.Last()) }); at >= 0 {
+	if at := slices.IndexFunc(r.Left, func(failed Run) bool { return s.unproved(it, failed) || s.stands(failed, r.Last()) }); at >= 0 {
 		return Result{Case: r.Case, Verdict: r.Left[at].Verdict, Runs: r.Left[at : at+1]}
 	}
 	if runs := inPart(&r); runs != nil {

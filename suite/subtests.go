@@ -17,7 +17,7 @@ func (s subtests) quarantined(run Run, listed func(id string) bool) bool {
 	if run.Framework != "go" || !run.Verdict.Bad() || listed == nil {
 		return false
 	}
-	of := func(name string) report { return report{work(run.File, name, ""), run.Task} }
+	of := func(name string) report { return reportOf(run, name) }
 	holds := run.Quarantined || listed(caseID(&run.TestCase)) || s[of(run.Name)] && run.Verdict == labmesh.TestFailed && junit.Reason(run.Message) == ""
 	for _, name := range around(run.Name) {
 		holds = holds || listed(run.File+"::"+name)
@@ -28,6 +28,9 @@ func (s subtests) quarantined(run Run, listed func(id string) bool) bool {
 	}
 	return holds
 }
+
+// reportOf stands for the run of a Go test with this name, in the package and task of another.
+func reportOf(run Run, name string) report { return report{work(run.File, name, ""), run.Task} }
 
 // around are the names of the Go tests that a subtest is within.
 func around(name string) (names []string) {

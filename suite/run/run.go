@@ -394,7 +394,7 @@ func (r *runner) show(final bool) {
 			if r.told[res.Case.ID] || again || !res.Verdict.Bad() && !res.Flaky {
 				continue
 			}
-			if !final && res.Lacks() && r.others.answering() {
+			if !final && res.Lacks() && (r.others.answering() || r.cfg.Together != "" && len(r.others.lists) > 1) {
 				r.seen = -1 // it may yet move
 				continue
 			}
