@@ -110,6 +110,9 @@ type Options struct {
 	// Setups are the seconds that files, and classes as file::Class, take to set up and tear down in each interpreter that runs some of their cases.
 	Setups map[string]float64
 
+	// Starts are the programs that files or Go packages name, and that the submitter has. Their tests may fail in any way without one.
+	Starts map[string][]string
+
 	// OneByOne says that a command is run for each file alone: a chunk of several saves no start.
 	OneByOne bool
 	// Batched says that it is run once for all files of a chunk. The time of each has a part of that start.
@@ -180,7 +183,7 @@ type Run struct {
 	Properties []junit.Property `json:"properties,omitempty"` // that the test has recorded
 
 	undone string // see [undone.of]
-	within []want // see [failedSubs.wants]
+	within []want // that its own reason does not tell: see [failedSubs.wants] and [machine.unstarted]
 }
 
 // runOf is the run of which a record tells.

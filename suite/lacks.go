@@ -171,7 +171,20 @@ func (m *machine) supplies(other *machine, w want) bool {
 		suits && !beyond(other.traits, m.traits) // else the fault may be in code for a device or platform
 }
 
-// makesUp reports whether it may have anything for which a run, or a subtest of that, has failed on another.
+// unstarted are those of some programs that a machine may lack, where a run has failed there. Code often drops the error that would name one.
+func (m *machine) unstarted(r Run, programs []string) (wants []want) {
+	if r.Verdict != labmesh.TestFailed && r.Verdict != labmesh.TestError || junit.SharedTearDown(r.Message) != "" {
+		return nil
+	}
+	for _, name := range programs {
+		if !m.has[name] {
+			wants = append(wants, want{name: name})
+		}
+	}
+	return wants
+}
+
+// makesUp reports whether it may have anything for which a run has failed on another.
 func (m *machine) makesUp(other *machine, r Run) bool {
 	return m.supplies(other, wantOf(r)) || slices.ContainsFunc(r.within, func(w want) bool { return m.supplies(other, w) })
 }

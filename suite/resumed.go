@@ -25,7 +25,7 @@ func (q *Queue) Resumed(src Source, cases []labmesh.TestCase, now time.Time) {
 	for _, tc := range cases {
 		it := q.verdicts.byWork[work(tc.File, tc.Name, tc.Params)]
 		failed = failed || tc.Verdict.Bad() || it != nil && it.Verdict.Bad() // that counts also where nobody has the test any more
-		if it != nil && !it.strange && it.Case.Skipped == "" && tc.Try <= 1 && it.Lacks() && !seen[it] {
+		if it != nil && !it.strange && it.Case.Skipped == "" && tc.Try <= 1 && it.Lacks() && !seen[it] && (!it.Verdict.Bad() || it.Last().Worker != src.Worker) {
 			q.skips.again(it) // it was given to another worker
 		}
 		if it != nil && (it.at == waiting || it.at == retrying) && !seen[it] {

@@ -42,7 +42,7 @@ func (f failedSubs) wants(run Run) (wants []want) {
 // takeBack has the subtests of a run that moves be without a verdict, where they have lacked something. One that has panicked gives no reason.
 func (f failedSubs) takeBack(run Run, v *verdicts) {
 	for _, sub := range f[reportOf(run, run.Name)] {
-		if len(sub.Runs) == 1 && (sub.Lacks() || run.Verdict == labmesh.TestCrashed && junit.Reason(sub.Last().Message) == "") {
+		if sub.Lacks() || len(sub.Runs) == 1 && run.Verdict == labmesh.TestCrashed && junit.Reason(sub.Last().Message) == "" {
 			sub.Left = append(sub.Left, sub.Runs...)
 			v.set(sub)
 		}

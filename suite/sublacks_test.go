@@ -89,20 +89,46 @@ func TestATableGoesWhereItsProgramIs(t *testing.T) {
 	t.Parallel()
 	const lacks, passes = "T/a failed " + noDot + "; ", "T/a passed; T/b passed; T passed"
 	checkTwoRuns(t, map[string]twoRuns{
-		"it passes there":   {poor: lacks + "T/b passed; T failed", rich: passes, want: "T passed; T/a passed; T/b passed"},
-		"or fails":          {poor: lacks + "T failed", rich: "T/a failed 1 != 2; T failed", want: "T failed; T/a failed"},
-		"within another":    {poor: "T/b/a failed " + noDot + "; T/b failed; T failed", rich: "T/b/a passed; T/b passed; T passed", want: "T passed; T/b/a passed; T/b passed"},
-		"nobody has it":     {poor: `T/a failed exec: "xz": executable file not found; T failed`, want: "T failed; T/a failed"},
-		"a fault":           {poor: "T/a failed 1 != 2; T failed", want: "T failed; T/a failed"},
-		"beside a fault":    {poor: lacks + "T/b failed; T failed", rich: passes, want: "T passed; T/a passed; T/b failed"},
-		"of another lack":   {poor: lacks + "T/b failed user not found; T failed", rich: passes, want: "T passed; T/a passed; T/b failed"},
-		"it is not there":   {poor: lacks + "T failed", rich: "T/b passed; T passed", want: "T passed; T/a failed; T/b passed"},
-		"a panic":           {poor: "T/a failed; T crashed panic: " + noDot, rich: "T/a passed; T passed", want: "T passed; T/a passed"},
-		"after a fault":     {poor: "T/b failed 1 != 2; T crashed panic: " + noDot, rich: "T/b passed; T passed", want: "T passed; T/b failed"},
-		"another panic":     {poor: "T crashed panic: index out of range", want: "T crashed"},
-		"a crash of others": {framework: "pytest", poor: "T crashed " + noDot, want: "T crashed"},
-		"a timeout":         {poor: "T timeout " + noDot, want: "T timeout"},
+		"it passes there":    {poor: lacks + "T/b passed; T failed", rich: passes, want: "T passed; T/a passed; T/b passed"},
+		"or fails":           {poor: lacks + "T failed", rich: "T/a failed 1 != 2; T failed", want: "T failed; T/a failed"},
+		"within another":     {poor: "T/b/a failed " + noDot + "; T/b failed; T failed", rich: "T/b/a passed; T/b passed; T passed", want: "T passed; T/b/a passed; T/b passed"},
+		"nobody has it":      {poor: `T/a failed exec: "xz": executable file not found; T failed`, want: "T failed; T/a failed"},
+		"a fault":            {poor: "T/a failed 1 != 2; T failed", want: "T failed; T/a failed"},
+		"beside a fault":     {poor: lacks + "T/b failed; T failed", rich: passes, want: "T passed; T/a passed; T/b failed"},
+		"of another lack":    {poor: lacks + "T/b failed user not found; T failed", rich: passes, want: "T passed; T/a passed; T/b failed"},
+		"it is not there":    {poor: lacks + "T failed", rich: "T/b passed; T passed", want: "T passed; T/a failed; T/b passed"},
+		"it was tried again": {poor: lacks + lacks + "T failed", rich: passes, want: "T passed; T/a passed; T/b passed"},
+		"a panic":            {poor: "T/a failed; T crashed panic: " + noDot, rich: "T/a passed; T passed", want: "T passed; T/a passed"},
+		"after a fault":      {poor: "T/b failed 1 != 2; T crashed panic: " + noDot, rich: "T/b passed; T passed", want: "T passed; T/b failed"},
+		"another panic":      {poor: "T crashed panic: index out of range", want: "T crashed"},
+		"a crash of others":  {framework: "pytest", poor: "T crashed " + noDot, want: "T crashed"},
+		"a timeout":          {poor: "T timeout " + noDot, want: "T timeout"},
 	})
+}
+
+func TestAnyFailureMovesWhereItsPackageLacksAProgram(t *testing.T) {
+	t.Parallel()
+	starts := func(file, program string) suite.Options {
+		return suite.Options{Starts: map[string][]string{file: {program}}}
+	}
+	checkTwoRuns(t, map[string]twoRuns{
+		"it passes there":  {opts: starts("f", "dot"), poor: "T/a failed 0 != 2; T failed", rich: "T/a passed; T passed", want: "T passed; T/a passed"},
+		"another package":  {opts: starts("g", "dot"), poor: "T failed 0 != 2", want: "T failed"},
+		"both have it":     {opts: starts("f", "sh"), poor: "T failed 0 != 2", want: "T failed"},
+		"neither has it":   {opts: starts("f", "xz"), poor: "T failed 0 != 2", want: "T failed"},
+		"what tests share": {opts: starts("f", "dot"), framework: "pytest", poor: "T error in teardown: fixture db of f", want: "T error"},
+	})
+}
+
+func TestAFailureThatIsTakenUpHasNotMovedOnItsOwnWorker(t *testing.T) {
+	t.Parallel()
+	q := suite.New([]suite.Case{{ID: "f::T", File: "f", Name: "T"}}, suite.Options{})
+	for attempt, text := range []string{"T failed " + noDot, "T passed"} {
+		q.Resumed(suite.Source{Task: "t", Attempt: attempt + 1, Worker: "w"}, partRecords("go", text), start)
+	}
+	if got := finalVerdicts(t, q); got != "T failed" {
+		t.Error(got)
+	}
 }
 
 // TestASkippedTestMovesWithTheSetUpOfItsClass: unittest runs that before it looks at the mark.

@@ -40,13 +40,30 @@ func (h equipment) brings(name string, module bool) string {
 	case slices.Contains(plainWords, strings.ToLower(name)), slices.Contains(h.there, strings.ToLower(name)):
 	case slices.ContainsFunc(h.modules, func(dir string) bool { return cmp.Or(present(dir, name), present(dir, strings.ToLower(name))) != "" }):
 		return "Python has it here: --requirements installs it on the workers"
-	case !module && slices.ContainsFunc(h.programs, func(dir string) bool {
-		info, err := os.Stat(filepath.Join(dir, name))
-		return err == nil && info.Mode().IsRegular() && info.Mode()&0o111 != 0
-	}):
+	case !module && h.onPath(name):
 		return "it is on the PATH here: put it on that of a worker, or install it by --setup"
 	}
 	return ""
+}
+
+func (h equipment) onPath(name string) bool {
+	return slices.ContainsFunc(h.programs, func(dir string) bool {
+		info, err := os.Stat(filepath.Join(dir, name))
+		return err == nil && info.Mode().IsRegular() && info.Mode()&0o111 != 0
+	})
+}
+
+// among keeps of the programs of some files those that this machine has, in small letters. A failure without any other is one here too.
+func (h equipment) among(programs map[string][]string) map[string][]string {
+	here := map[string][]string{}
+	for file, names := range programs {
+		for _, name := range names {
+			if h.onPath(name) {
+				here[file] = append(here[file], strings.ToLower(name))
+			}
+		}
+	}
+	return here
 }
 
 // lacked are hints for the names that an expression finds in a text. Its first group is for modules alone.

@@ -80,7 +80,7 @@ func (r *testRun) resume(ctx context.Context, spec labmesh.Spec, job suiterun.Jo
 	if job.Task.Env[labmesh.LocaleVariable] == locale.Plain {
 		delete(job.Task.Env, labmesh.LocaleVariable)
 	}
-	job.Task.Bundle, job.Imports, job.Programs = r.files, nil, nil // the files tell these, and an older labmesh has none
+	job.Task.Bundle, job.Imports, job.Programs, job.Starts = r.files, nil, nil, nil // the files tell these, and an older labmesh has none
 	same, err := json.Marshal([]any{r.f.resume, spec.Name, job})
 	if err != nil {
 		return api.SubmitReply{}, fmt.Errorf("encode the suite: %w", err)

@@ -74,7 +74,7 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 		setUnlessGiven(&cfg.Task, labmesh.VisibleVariable, "1")
 	}
 	orderThere(&cfg, &uses, p.Root)
-	cfg.Imports, cfg.Programs = uses.Modules, uses.Programs
+	cfg.Imports, cfg.Programs, cfg.Starts = uses.Modules, uses.Programs, r.here.among(uses.Starts)
 	r.noteNamed(named)
 	r.noteDifferences(built, project.Sources, uses)
 	cfg.Mesh, cfg.Task.Bundle, cfg.Task.Labels = c, id, withCommit(cfg.Task.Labels, commit)

@@ -45,3 +45,13 @@ func TestAHintNamesWhatOnlyTheHomeHereHas(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyProgramsOfHereExcuseAFailure(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	must.WriteProgram(t, filepath.Join(dir, "Rscript"), "#!/bin/sh\n")
+	got := equipment{programs: []string{dir}}.among(map[string][]string{"./a": {"nvidia-smi", "Rscript"}, "./b": {"nvidia-smi"}})
+	if len(got) != 1 || strings.Join(got["./a"], " ") != "rscript" {
+		t.Error(got)
+	}
+}

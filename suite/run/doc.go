@@ -86,6 +86,8 @@ type Tests struct {
 	Imports []string `json:"imports,omitempty"`
 	// Programs are those that it seems to look for on PATH, for the same.
 	Programs []string `json:"programs,omitempty"`
+	// Starts is [suite.Options.Starts].
+	Starts map[string][]string `json:"starts,omitempty"`
 	// Outputs says that what tests write or cover is wanted. A chunk that breaks off loses that, so its tests run again, except for failures that count.
 	Outputs bool `json:"outputs,omitempty"`
 }

@@ -104,8 +104,12 @@ func (o *others) noteLeft(results []suite.Result) {
 
 // noteLeaves says what a worker leaves to others, and why.
 func (f *fleet) noteLeaves(id labmesh.WorkerID, left ...suite.CollectError) {
+	reason := "" // a Go test has none where its subtests tell
+	for at := 0; at < len(left) && reason == ""; at++ {
+		reason = suite.Uncollected(left[at : at+1])[0].Reason
+	}
 	if len(left) > 0 {
-		f.link.cfg.Note("labmesh: %s leaves %s to other workers: %s", f.host(id), filesOf(left), suite.Uncollected(left[:1])[0].Reason)
+		f.link.cfg.Note("labmesh: %s leaves %s to other workers: %s", f.host(id), filesOf(left), cmp.Or(reason, "it may lack a program"))
 	}
 }
 

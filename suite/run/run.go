@@ -153,6 +153,7 @@ func (r *runner) all(ctx context.Context) error {
 		Start:       start,
 		Wanted:      wanted,
 		Setups:      before.starts,
+		Starts:      r.cfg.Starts,
 		Quarantined: func(id string) bool { return r.cfg.Quarantine.Holds(id, r.link.began) },
 	})
 	r.queue.SetWorkers(r.others.workers())

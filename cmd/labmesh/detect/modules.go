@@ -32,7 +32,7 @@ type modules struct {
 
 // read takes in a test, or a file of a package.
 func (m *modules) read(file string, text []byte) {
-	m.programs.read(text)
+	m.programs.read(file, text)
 	if path.Ext(file) != ".py" {
 		return
 	}

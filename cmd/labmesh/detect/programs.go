@@ -1,7 +1,9 @@
 package detect
 
 import (
+	"path"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -17,20 +19,46 @@ var started = regexp.MustCompile(`^(?:ctx,|t\.Context\(\),)?[\s\[(]*(?:["'](?:/b
 // startedWithin is how many bytes after the call it is looked for.
 const startedWithin = 120
 
-// programs are those that a project looks for or starts by their names, in small letters.
-type programs map[string]bool
+// Limits on [Uses.Starts].
+const (
+	startingMax = 100 // files or packages
+	startedMax  = 8   // programs of each
+)
 
-func (p programs) read(text []byte) {
+// programs are those that a project looks for or starts by their names.
+type programs struct {
+	all map[string]bool     // in small letters
+	by  map[string][]string // see [Uses.Starts]
+}
+
+func (p programs) read(file string, text []byte) {
+	holder := file
+	if path.Ext(file) == ".go" {
+		holder = strings.TrimSuffix("./"+path.Dir(file), "/.")
+	}
+	for _, name := range startedIn(text) {
+		if len(p.all) < modulesMax {
+			p.all[strings.ToLower(name)] = true
+		}
+		room := len(p.by[holder]) > 0 || len(p.by) < startingMax
+		if room && (holder != file || ofTests.MatchString(file)) && len(p.by[holder]) < startedMax && !slices.Contains(p.by[holder], name) {
+			p.by[holder] = append(p.by[holder], name)
+		}
+	}
+}
+
+func startedIn(text []byte) (names []string) {
 	for _, call := range starters {
-		for rest := text; len(p) < modulesMax; {
+		for rest := text; ; {
 			at := index(rest, call)
 			if at < 0 {
 				break
 			}
 			rest = rest[at+len(call):]
 			if m := started.FindSubmatch(rest[:min(len(rest), startedWithin)]); m != nil {
-				p[strings.ToLower(string(m[1]))] = true
+				names = append(names, string(m[1]))
 			}
 		}
 	}
+	return names
 }

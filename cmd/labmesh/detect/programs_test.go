@@ -1,6 +1,7 @@
 package detect
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -23,6 +24,19 @@ func TestTheProgramsThatAProjectStartsAreFound(t *testing.T) {
 		}
 		if got := strings.Join(p.Uses().Programs, " "); got != c.want {
 			t.Errorf("%q starts %q, want %q", c.text, got, c.want)
+		}
+	}
+}
+
+func TestProgramsAreKnownByWhatStartsThem(t *testing.T) {
+	t.Parallel()
+	root := tree(t, map[string]string{
+		"a_test.go": `exec.Command("xz")`, "git/run.go": `exec.Command("git")`, "git/run_test.go": `exec.Command("git"); exec.LookPath("gpg")`,
+		"tests/test_a.py": `which("Rscript")`, "app/__init__.py": `which("dot")`,
+	})
+	for framework, want := range map[suiterun.Framework]string{suiterun.Go: "map[.:[xz] ./git:[git gpg]]", suiterun.Pytest: "map[tests/test_a.py:[Rscript]]"} {
+		if got := fmt.Sprint((&Suite{Framework: framework, Root: root}).Uses().Starts); got != want {
+			t.Errorf("%s, want %s", got, want)
 		}
 	}
 }

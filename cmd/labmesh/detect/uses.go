@@ -52,6 +52,9 @@ type Uses struct {
 	Programs  []string // that are looked for on PATH
 	Git       string   // a file that asks for the repository; "" where none does
 	Visible   bool     // they may pass over all files where a directory above the project is hidden
+
+	// Starts are those programs, as they are spelled, by the file of Python tests or the Go package that names them.
+	Starts map[string][]string
 }
 
 // reader gathers Uses.
@@ -64,7 +67,7 @@ type reader struct {
 // Uses reads the tests of the project, and the sources that they may run.
 func (p *Suite) Uses() Uses {
 	r, loose := reader{root: p.Root, seen: map[string]bool{}}, reader{root: p.Root, seen: map[string]bool{}} // each has its own bound
-	imports := modules{root: p.Root, named: map[string]bool{}, own: map[string]bool{}, programs: programs{}}
+	imports := modules{root: p.Root, named: map[string]bool{}, own: map[string]bool{}, programs: programs{map[string]bool{}, map[string][]string{}}}
 	for file := range p.files() {
 		switch {
 		case !p.speaks(file):
@@ -86,7 +89,7 @@ func (p *Suite) Uses() Uses {
 		}
 	}
 	r.Modules = imports.foreign()
-	r.Programs = slices.Sorted(maps.Keys(imports.programs))
+	r.Programs, r.Starts = slices.Sorted(maps.Keys(imports.programs.all)), imports.programs.by
 	for _, script := range r.Paths {
 		if ext := path.Ext(script.Name); filepath.IsLocal(script.Name) && (ext == ".sh" || ext == ".py" || ext == "") {
 			r.source(script.Name, head(filepath.Join(p.Root, script.Name)), false)
