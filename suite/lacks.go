@@ -171,9 +171,10 @@ func (m *machine) supplies(other *machine, w want) bool {
 		suits && !beyond(other.traits, m.traits) // else the fault may be in code for a device or platform
 }
 
-// unstarted are those of some programs that a machine may lack, where a run has failed there. Code often drops the error that would name one.
+// unstarted are those of some programs that a machine may lack, where a run has failed there or left something undone.
+// Code often drops the error that would name one.
 func (m *machine) unstarted(r Run, programs []string) (wants []want) {
-	if r.Verdict != labmesh.TestFailed && r.Verdict != labmesh.TestError || junit.SharedTearDown(r.Message) != "" {
+	if r.undone == "" && r.Verdict != labmesh.TestFailed && r.Verdict != labmesh.TestError || junit.SharedTearDown(r.Message) != "" {
 		return nil
 	}
 	for _, name := range programs {

@@ -47,7 +47,7 @@ func (u undone) of(run Run) string {
 // completes reports whether a machine may do what a run has left undone on another.
 func (m *machine) completes(other *machine, it *item, r Run) bool {
 	name, top := lacked(r.undone, r.undone)
-	if m.alone(other, name) || m.alone(other, top) || noCommand.MatchString(r.undone) && m.offersMore(other) {
+	if m.alone(other, name) || m.alone(other, top) || noCommand.MatchString(r.undone) && m.offersMore(other) || m.makesUp(other, r) {
 		return true // a mark may expect another error
 	}
 	return it.excused&m.self == 0 && (m.hasNamed(other, r.undone) || r.Framework == "pytest" && m.offersMore(other) ||

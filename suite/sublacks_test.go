@@ -113,6 +113,7 @@ func TestAnyFailureMovesWhereItsPackageLacksAProgram(t *testing.T) {
 	}
 	checkTwoRuns(t, map[string]twoRuns{
 		"it passes there":  {opts: starts("f", "dot"), poor: "T/a failed 0 != 2; T failed", rich: "T/a passed; T passed", want: "T passed; T/a passed"},
+		"a subtest skips":  {opts: starts("f", "dot"), poor: "T/a skipped no; T passed", rich: "T/a failed; T failed", want: "T failed; T/a failed"},
 		"another package":  {opts: starts("g", "dot"), poor: "T failed 0 != 2", want: "T failed"},
 		"both have it":     {opts: starts("f", "sh"), poor: "T failed 0 != 2", want: "T failed"},
 		"neither has it":   {opts: starts("f", "xz"), poor: "T failed 0 != 2", want: "T failed"},
