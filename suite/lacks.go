@@ -72,7 +72,7 @@ type want struct {
 
 	// What the project asks for and the worker lacks. It need not be why the run has failed.
 	python  int    // at least this minor version
-	unknown string // options and marks, each before ", "
+	unknown string // a program; or options and marks, each before ", "
 }
 
 // wantOf reads that from its reason. An error that led to another one does not count: the fault may be in the code that does without.
@@ -179,7 +179,7 @@ func (m *machine) unstarted(r Run, programs []string) (wants []want) {
 	}
 	for _, name := range programs {
 		if !m.has[name] {
-			wants = append(wants, want{name: name})
+			wants = append(wants, want{unknown: name})
 		}
 	}
 	return wants

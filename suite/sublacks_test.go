@@ -14,9 +14,10 @@ import (
 type twoRuns struct {
 	framework, poor, rich, want string
 	opts                        suite.Options
-	tests                       string // T, where it is empty
-	lacked                      string // one that the second does not have
-	marked                      string // the workers on which a mark skips all
+	tests                       string   // T, where it is empty
+	lacked                      string   // one that the second does not have
+	marked                      string   // the workers on which a mark skips all
+	traits                      []string // of the first
 }
 
 func (c twoRuns) listedBy(worker string) (cases []suite.Case) {
@@ -32,7 +33,7 @@ func (c twoRuns) listedBy(worker string) (cases []suite.Case) {
 func (c twoRuns) queue(t *testing.T, resumed bool) *suite.Queue {
 	t.Helper()
 	all := c.listedBy("poor")
-	q, workers := suite.New(all, c.opts), []suite.Worker{{ID: "poor", Slots: 1}, {ID: "rich", Slots: 1}}
+	q, workers := suite.New(all, c.opts), []suite.Worker{{ID: "poor", Slots: 1, Traits: c.traits}, {ID: "rich", Slots: 1}}
 	run := func(by labmesh.WorkerID, text string) {
 		src, records := suite.Source{Task: labmesh.TaskID(by), Attempt: 1, Worker: by}, partRecords(cmp.Or(c.framework, "go"), text)
 		if resumed {
@@ -112,12 +113,13 @@ func TestAnyFailureMovesWhereItsPackageLacksAProgram(t *testing.T) {
 		return suite.Options{Starts: map[string][]string{file: {program}}}
 	}
 	checkTwoRuns(t, map[string]twoRuns{
-		"it passes there":  {opts: starts("f", "dot"), poor: "T/a failed 0 != 2; T failed", rich: "T/a passed; T passed", want: "T passed; T/a passed"},
-		"a subtest skips":  {opts: starts("f", "dot"), poor: "T/a skipped no; T passed", rich: "T/a failed; T failed", want: "T failed; T/a failed"},
-		"another package":  {opts: starts("g", "dot"), poor: "T failed 0 != 2", want: "T failed"},
-		"both have it":     {opts: starts("f", "sh"), poor: "T failed 0 != 2", want: "T failed"},
-		"neither has it":   {opts: starts("f", "xz"), poor: "T failed 0 != 2", want: "T failed"},
-		"what tests share": {opts: starts("f", "dot"), framework: "pytest", poor: "T error in teardown: fixture db of f", want: "T error"},
+		"it passes there":   {opts: starts("f", "dot"), poor: "T/a failed 0 != 2; T failed", rich: "T/a passed; T passed", want: "T passed; T/a passed"},
+		"a subtest skips":   {opts: starts("f", "dot"), poor: "T/a skipped no; T passed", rich: "T/a failed; T failed", want: "T failed; T/a failed"},
+		"another package":   {opts: starts("g", "dot"), poor: "T failed 0 != 2", want: "T failed"},
+		"on its own device": {opts: starts("f", "dot"), traits: []string{"cuda"}, poor: "T failed 0 != 2", want: "T failed"},
+		"both have it":      {opts: starts("f", "sh"), poor: "T failed 0 != 2", want: "T failed"},
+		"neither has it":    {opts: starts("f", "xz"), poor: "T failed 0 != 2", want: "T failed"},
+		"what tests share":  {opts: starts("f", "dot"), framework: "pytest", poor: "T error in teardown: fixture db of f", want: "T error"},
 	})
 }
 

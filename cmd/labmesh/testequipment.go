@@ -53,7 +53,7 @@ func (h equipment) onPath(name string) bool {
 	})
 }
 
-// among keeps of the programs of some files those that this machine has, in small letters. A failure without any other is one here too.
+// among keeps of the programs of some files those that this machine has, in small letters. Tests do without the others here too.
 func (h equipment) among(programs map[string][]string) map[string][]string {
 	here := map[string][]string{}
 	for file, names := range programs {
