@@ -112,7 +112,7 @@ func TestOnlyInterpretersThatMayHaveCompanySayWhereTheyWrite(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("there are no abstract sockets")
 	}
-	writes := regexp.MustCompile(`"([^"]*)", "e": "writes"`)
+	writes := regexp.MustCompile(`"([^"]*)","e":"writes"`)
 	for _, c := range []struct {
 		exclusive bool
 		try       int
