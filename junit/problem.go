@@ -31,7 +31,7 @@ const cppuBreak = "{newline}"
 func message(head, text string) string {
 	head, text = withoutGoEvents(strings.ReplaceAll(head, cppuBreak, "\n")), withoutGoEvents(text)
 	if m := nodeCause.FindStringSubmatch(text); m != nil {
-		return strings.ReplaceAll(ofNode.ReplaceAllString(m[1], ""), "\n  ", "\n")
+		return NodeError(m[1])
 	}
 	if title := titled.FindString(text); title != "" {
 		return strings.TrimSpace(unindented(text[len(title):]))
@@ -41,6 +41,11 @@ func message(head, text string) string {
 		return text
 	}
 	return strings.TrimSpace(head + "\n" + text)
+}
+
+// NodeError is an error that Node has printed with an indent, without that and without the frames of Node itself.
+func NodeError(text string) string {
+	return strings.TrimSpace(strings.ReplaceAll(ofNode.ReplaceAllString(text, ""), "\n  ", "\n"))
 }
 
 func withoutGoEvents(text string) string {

@@ -264,6 +264,12 @@ func (p *parser) judge(t xml.StartElement) {
 		return
 	}
 	kind := attr(t, "type")
+	if p.open.Verdict == labmesh.TestSkipped && t.Name.Local != "skipped" && !p.known {
+		if kind == "cancelledByParent" { // Node says so of all tests below a hook that failed, and counts this one as skipped
+			return
+		}
+		p.open.Message = "" // why it was to be skipped is not why it failed
+	}
 	v := map[string]labmesh.TestVerdict{"failure": labmesh.TestFailed, "error": labmesh.TestError, "skipped": labmesh.TestSkipped}[t.Name.Local]
 	switch head := attr(t, "message"); {
 	case v == labmesh.TestSkipped && (kind == "todo" || strings.HasSuffix(head, "!mayfail")): // of Node, of Catch2: what follows may be a failure
@@ -284,6 +290,9 @@ func (p *parser) judge(t xml.StartElement) {
 	cocotb := strings.Trim(attr(t, "error_type")+": "+attr(t, "error_msg"), ": ")
 	if p.head = cmp.Or(attr(t, "message"), cocotb); p.head == "" && kind != "pytest.skip" && !strings.EqualFold(kind, t.Name.Local) {
 		p.head = kind
+	}
+	if p.head == "true" && t.Name.Local == "skipped" { // Node's word for no reason
+		p.head = ""
 	}
 }
 

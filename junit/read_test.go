@@ -122,7 +122,10 @@ no GPU]]></skipped></testcase><testcase name="DISABLED_Off" status="notrun" resu
 		"Node, a todo and a file that ended early": {`<testsuites><testcase name="/w/a.test.js" time="0.2" classname="test" failure="test failed"><failure type="testCodeFailure" message="test failed">
 [Error: test failed] { exitCode: 1 }
 </failure></testcase><testsuite name="s" time="0.01" disabled="0" errors="0" tests="1"><testcase name="z" time="0.0001" classname="test"><skipped type="todo" message="true"/></testcase></testsuite><!-- tests 2 --></testsuites>`,
-			"|test|/w/a.test.js|failed|0.2|test failed\n[Error: test failed] { exitCode: 1 }\n|test|z|skipped|0.0001|true\n"},
+			"|test|/w/a.test.js|failed|0.2|test failed\n[Error: test failed] { exitCode: 1 }\n|test|z|skipped|0.0001|\n"},
+		"Node, skips below a hook that failed": {`<testsuites><testsuite name="s" failures="2"><testcase name="b" classname="test"><skipped type="skipped" message="later"/><failure type="cancelledByParent" message="cancelled">at b</failure></testcase>
+<testcase name="d" classname="test"><skipped type="skipped" message="no"/><failure type="testCodeFailure" message="after the skip">at d</failure></testcase></testsuite></testsuites>`,
+			"|test|b|skipped|0|later\n|test|d|failed|0|after the skip\nat d\n"},
 		"failures that are known": {`<testsuite><testcase name="a" classname="test" failure="not yet"><skipped type="todo" message="later"/><failure type="testCodeFailure" message="not yet">at a</failure></testcase>
 <testcase name="b" classname="exe.global" status="run"><skipped message="TEST_CASE tagged with !mayfail"/><error type="TEST_CASE">at b</error></testcase><testcase name="c"><failure message="bad">at c</failure><skipped message="then it gave up"/></testcase></testsuite>`,
 			"|test|a|xfailed|0|later\nnot yet\nat a\n|exe.global|b|xfailed|0|TEST_CASE tagged with !mayfail\nTEST_CASE\nat b\n||c|failed|0|bad\nat c\nthen it gave up\n"},
