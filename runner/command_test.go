@@ -18,6 +18,7 @@ import (
 func TestCommandWithJUnit(t *testing.T) {
 	t.Parallel()
 	b := newBed(t)
+	const oneFails = `echo "<testsuite><testcase name='a'><failure message='known'/></testcase></testsuite>" >$1; `
 	for name, c := range map[string]struct {
 		script string
 		files  string
@@ -46,7 +47,14 @@ func TestCommandWithJUnit(t *testing.T) {
 		"of R":                    {`printf 'Error in parse(con) : \n  a.R:2:0: unexpected end\nExecution halted\n' >&2; exit 1`, "a.x", "a.x:: error\n", "Error in parse(con) : a.R:2:0: unexpected end\nthe command ended", false},
 		"a reason in the output":  {`printf 'loading\nLoadError:\n  no such file\n0 examples\n'; exit 1`, "a.x", "a.x:: error\n", "LoadError: no such file\nthe command ended", false},
 		"neither file nor class":  {`echo "<testsuite name='a_t'><testcase name='1'/></testsuite>" >$1`, "a.t b.t", "a_t::1 passed\n", "", true},
-		"no XML":                  {`echo hello >$1`, "a.x", "a.x:: error\n", "no JUnit XML", false},
+		"a failure alone":         {oneFails + `echo 'Error: known'; exit 1`, "a.x", "a.x::a failed\n", "known", false},
+		"beside it a hook of RSpec": {oneFails + "printf 'Error: known\\nAn error occurred in an `after(:suite)` hook.\\nFailure/Error: raise\\n\\nRuntimeError:\\n  down\\n'; exit 1",
+			"a.x", "a.x::a failed\na.x::sh error\n", "RuntimeError: down\nAn error occurred", false},
+		"an error that Vitest caught": {oneFails + `printf 'Vitest caught 1 unhandled error during the test run.\nError: down\n' >&2; exit 1`, "a.x", "a.x::a failed\na.x::sh error\n", "Error: down\nVitest caught", false},
+		"the tear-down of Jest":       {oneFails + `echo 'Error: Jest: Got error running globalTeardown - d.js, reason: down' >&2; exit 1`, "a.x", "a.x::a failed\na.x::sh error\n", "reason: down", false},
+		"that of Playwright":          {oneFails + `echo '  1 error was not a part of any test, see above for details'; exit 1`, "a.x", "a.x::a failed\na.x::sh error\n", "not a part of any test", false},
+		"which stopped early":         {oneFails + `printf 'Testing stopped early after 1 maximum allowed failures.\n  1 error was not a part of any test\n'; exit 1`, "a.x", "a.x::a failed\n", "known", false},
+		"no XML":                      {`echo hello >$1`, "a.x", "a.x:: error\n", "no JUnit XML", false},
 	} {
 		got := b.run(t, b.attempt(t, nil, suite.Config{Framework: suite.Command, Command: []string{"sh", "-c", c.script, "sh", "{junit}", "{files}"}, Files: strings.Fields(c.files)}))
 		last := ""
@@ -61,6 +69,45 @@ func TestCommandWithJUnit(t *testing.T) {
 				t.Errorf("%+v", tc)
 			}
 		}
+	}
+}
+
+// The report and the list are those of Node 20, cut short.
+func TestWhatNodeListsFillsTheGapsInItsReport(t *testing.T) {
+	t.Parallel()
+	const cancelled = "test did not finish before its parent and was cancelled"
+	report := strings.ReplaceAll(`<testsuites>
+<testsuite name="db"><testsuite name="inner"><testcase name="a">CANCELLED</testcase></testsuite><testcase name="b">CANCELLED</testcase></testsuite>
+<testsuite name="hasty"><testcase name="late">CANCELLED</testcase></testsuite>
+<testsuite name="parent"><testcase name="child"/></testsuite>
+<testcase name="says &amp;quot;no&amp;quot;"><failure message="no"/></testcase>
+<testcase name="later"><skipped type="todo" message="true"/><failure message="not yet"/></testcase></testsuites>`, "CANCELLED", `<failure message="`+cancelled+`"/>`)
+	list := "✖ failing tests:\n"
+	for _, entry := range []string{
+		"a\n  '" + cancelled + "'", "inner\n  '" + cancelled + "'", "b\n  '" + cancelled + "'",
+		"db (3.1ms)\n  Error: db down\n      at hook (a.x:2:3)\n      at TestHook.run (node:internal/test_runner/test:796:25)",
+		"late (0.9ms)\n  '" + cancelled + "'", "parent (0.6ms)\n  Error: its own", `says "no" (1ms)` + "\n  Error: no", "later (1ms) # one day\n  Error: not yet",
+	} {
+		list += "\ntest at a.x:1:1\n✖ " + entry + "\n"
+	}
+	b := newBed(t)
+	run := func(code string) chunk {
+		return b.run(t, b.attempt(t, map[string]string{"report": report, "list": list},
+			suite.Config{Framework: suite.Command, Command: []string{"sh", "-c", "cp report $1; cat list; exit " + code, "sh", "{junit}", "{file}"}, Files: []string{"a.x"}}))
+	}
+	const reported = "a.x::a failed\na.x::b failed\na.x::late failed\na.x::child passed\na.x::says &quot;no&quot; failed\na.x::later xfailed\n"
+	got := run("1")
+	if got.verdicts() != reported+"a.x::parent failed\n" {
+		t.Error(got.verdicts())
+	}
+	const down = "Error: db down\n    at hook (a.x:2:3)\n" + cancelled
+	for name, want := range map[string]string{"a": down, "b": down, "late": cancelled, "parent": "Error: its own"} {
+		if said := got.cases["a.x::"+name].Message; said != want {
+			t.Errorf("%s: %q", name, said)
+		}
+	}
+	if got := run("0"); got.verdicts() != reported {
+		t.Errorf("a command that ends well has only printed such a list:\n%s", got.verdicts())
 	}
 }
 

@@ -121,7 +121,11 @@ func (c *commandRun) run(ctx context.Context) (labmesh.Outcome, error) {
 	if c.portWasTaken(exit) {
 		return c.unfinished(ctx), nil
 	}
-	seen, err := c.readReport()
+	var node nodeFailures
+	if exit.Code != 0 {
+		node = c.nodeSays()
+	}
+	seen, err := c.readReport(node)
 	if c.judge(exit, seen, err); err == nil {
 		c.took(time.Since(began).Seconds())
 	}
@@ -164,7 +168,7 @@ func (c *commandRun) portWasTaken(exit process.Exit) bool {
 // stopped is the outcome of a command that was not let run to its end.
 func (c *commandRun) stopped(ctx context.Context) labmesh.Outcome {
 	c.cut = true
-	_, _ = c.readReport() // there may be some already
+	_, _ = c.readReport(nil) // there may be some already
 	return c.unfinished(ctx)
 }
 
@@ -177,8 +181,8 @@ func (c *commandRun) unfinished(ctx context.Context) labmesh.Outcome {
 }
 
 // readReport puts a report among the files to keep, records its test cases and
-// returns the files that they are of.
-func (c *commandRun) readReport() (seen map[string]bool, err error) {
+// returns the files that they are of. What Node has listed fills the gaps in its report.
+func (c *commandRun) readReport(node nodeFailures) (seen map[string]bool, err error) {
 	seen = map[string]bool{}
 	kept := filepath.Join(c.a.Keep(), c.kept)
 	if info, err := os.Lstat(c.report); err == nil && (info.Mode().IsRegular() || info.IsDir()) { // else an earlier life of this worker has moved it
@@ -187,7 +191,7 @@ func (c *commandRun) readReport() (seen map[string]bool, err error) {
 		}
 	}
 	log, hide := span(output.Stdout, c.from[0], c.a.Output.Size(output.Stdout)), output.NewRedactor(c.a.Secrets)
-	return seen, readReports(kept, func(t junit.Result) {
+	take := func(t junit.Result) {
 		v := c.caseOf(t)
 		switch why := t.Why(hide.String); {
 		case why != "":
@@ -208,7 +212,21 @@ func (c *commandRun) readReport() (seen map[string]bool, err error) {
 		if !c.cut || !v.verdict.Bad() {
 			c.record(v)
 		}
+	}
+	err = readReports(kept, func(t junit.Result) {
+		if t.Verdict.Bad() {
+			if cause := node.take(t); cause != "" {
+				t.Message = cause + "\n" + nodeCancelled
+			}
+		}
+		take(t)
 	})
+	if err == nil {
+		for _, t := range node.unreported() {
+			take(t)
+		}
+	}
+	return seen, err
 }
 
 // caseOf says which file of the run a test case belongs to.
@@ -296,6 +314,11 @@ func (c *commandRun) judge(exit process.Exit, seen map[string]bool, err error) {
 		v.message = fmt.Sprintf("%s ended with %s, but its report has no bad test case%s", c.called(), how, c.saidLast())
 	case slices.Contains(crashCodes, exit.Code) && exit.Code != (c.badCases()-c.bad)%256: // Mocha ends with the number of its failures
 		v.verdict, v.message = labmesh.TestCrashed, fmt.Sprintf("%s ended with %s, as after a crash%s", c.called(), how, c.saidLast())
+	case exit.Code != 0:
+		if what := c.failedOutside(); what != "" { // the bad cases may be flaky, or in quarantine
+			c.blame(verdict{verdict: labmesh.TestError, message: what + c.saidLast()}, seen)
+		}
+		return
 	default:
 		return
 	}

@@ -31,12 +31,37 @@ var complaint = regexp.MustCompile(`(?:Test suite failed to run|Error in .*\) :|
 var quotesSource = regexp.MustCompile(`Failure/Error:.*`)
 
 // reason is what this run first complained of, in a line; "" where nothing reads so.
-func (c *commandRun) reason() string {
-	const within, most = 64 << 10, 300
-	said := junit.Text(c.printedSince(output.Stderr, c.from[1], within) + "\n" + c.printedSince(output.Stdout, c.from[0], within)).Plain()
+func (c *commandRun) reason() string { return firstComplaint(c.plainEnd(64 << 10)) }
+
+// plainEnd is the end of both streams of this run, without colours.
+func (c *commandRun) plainEnd(most int64) string {
+	return junit.Text(c.printedSince(output.Stderr, c.from[1], most) + "\n" + c.printedSince(output.Stdout, c.from[0], most)).Plain()
+}
+
+func firstComplaint(said string) string {
+	const most = 300
 	said = strings.Replace(said, "\nerror: Test failed\n", "\n", 1) // Deno ends so, whatever was wrong
 	found := cmp.Or(complaint.FindString(quotesSource.ReplaceAllString(said, "")), complaint.FindString(said))
 	return clip(strings.Join(strings.Fields(found), " "), most)
+}
+
+// outsideTests is how RSpec, Vitest, Jest and Playwright say that something has failed which is no test, and so not in their reports.
+var outsideTests = regexp.MustCompile(`(?m)^ *(An error occurred in an .after\(:\w+\). hook|Vitest caught \d+ unhandled error|` +
+	`\w*Error: Jest: Got error running globalTeardown|\d+ errors? (was|were) not a part of any test).*`)
+
+// failedOutside says what has failed in this run besides its tests, with the reason first; "" where nothing reads so.
+func (c *commandRun) failedOutside() string {
+	const within = 1 << 20
+	said := c.plainEnd(within)
+	at := outsideTests.FindStringIndex(said)
+	if at == nil || strings.Contains(said, "Testing stopped early after") { // Playwright counts that as such an error
+		return ""
+	}
+	line := strings.TrimSpace(said[at[0]:at[1]])
+	if reason := firstComplaint(said[at[0]:]); reason != "" && !strings.HasPrefix(line, reason) {
+		return reason + "\n" + line
+	}
+	return line
 }
 
 // mentions are the last lines that the command printed of a test, for reports that keep the reason to themselves.
@@ -83,34 +108,4 @@ func (c *chunk) printedSince(s output.Stream, from, most int64) string {
 		return string(text) + err.Error()
 	}
 	return strings.ToValidUTF8(string(text), "\uFFFD")
-}
-
-// Lines of Node's runner: how a test ended, and what a program that it ran was ended by.
-var (
-	nodeEnded  = regexp.MustCompile(`^\s*[✔✖﹣▶] `)
-	nodeRaised = regexp.MustCompile(`(?m)^\W*((?:\w+ )?\w*(?:Error|Exception)\b.*: .+)$`)
-)
-
-// fileSays is what the program of a test file printed that failed as a whole, with the reason first: Node runs each file as a
-// program, and its report says no more than that one failed. name is how the runner calls the file.
-func (c *commandRun) fileSays(name string) string {
-	const within = 1 << 20
-	var said strings.Builder
-	for line := range strings.Lines(c.printedSince(output.Stdout, c.from[0], within)) {
-		switch {
-		case !nodeEnded.MatchString(line):
-			said.WriteString(line)
-			continue
-		case !strings.Contains(line, name+" "):
-			said.Reset()
-			continue
-		}
-		text := strings.TrimSpace(said.String())
-		reason := text[strings.LastIndexByte(text, '\n')+1:]
-		if raised := nodeRaised.FindStringSubmatch(text); raised != nil {
-			reason = raised[1]
-		}
-		return cmp.Or(strings.TrimSpace(reason+"\n"+text), c.mentions(name))
-	}
-	return ""
 }

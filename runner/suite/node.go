@@ -1,0 +1,131 @@
+package suite
+
+import (
+	"cmp"
+	"html"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/junit"
+	"github.com/labmesh/labmesh/output"
+)
+
+// The report of Node's runner has no place for what is wrong with a file, with a group or its hooks, or with a test that has
+// subtests. Its reporter spec prints that.
+
+// Lines of Node's runner: how a test ended, and what a program that it ran was ended by.
+var (
+	nodeEnded  = regexp.MustCompile(`^\s*[✔✖﹣▶] `)
+	nodeRaised = regexp.MustCompile(`(?m)^\W*((?:\w+ )?\w*(?:Error|Exception)\b.*: .+)$`)
+)
+
+// fileSays is what the program of a test file printed that failed as a whole, with the reason first: Node runs each file as a
+// program, and its report says no more than that one failed. name is how the runner calls the file.
+func (c *commandRun) fileSays(name string) string {
+	const within = 1 << 20
+	var said strings.Builder
+	for line := range strings.Lines(c.printedSince(output.Stdout, c.from[0], within)) {
+		switch {
+		case !nodeEnded.MatchString(line):
+			said.WriteString(line)
+			continue
+		case !strings.Contains(line, name+" "):
+			said.Reset()
+			continue
+		}
+		text := strings.TrimSpace(said.String())
+		reason := text[strings.LastIndexByte(text, '\n')+1:]
+		if raised := nodeRaised.FindStringSubmatch(text); raised != nil {
+			reason = raised[1]
+		}
+		return cmp.Or(strings.TrimSpace(reason+"\n"+text), c.mentions(name))
+	}
+	return ""
+}
+
+const (
+	nodeFailing   = "✖ failing tests:"                                        // begins the list that ends the output
+	nodeCancelled = "test did not finish before its parent and was cancelled" // all that Node says of a test in a group that failed
+)
+
+var (
+	nodeEntry = regexp.MustCompile(`\A(.+):\d+:\d+\n(\S) (.*)\n`)
+	nodeTitle = regexp.MustCompile(`^(.*) \([\d.]+ms\)( # .*)?$`)
+)
+
+// nodeFailure is an entry of that list. A group comes after its tests.
+type nodeFailure struct {
+	file, name, text string
+	counts           bool // it has run, and is neither skipped, cancelled nor expected to fail
+	taken            bool // a case of the report stands for it
+}
+
+type nodeFailures []nodeFailure
+
+// readNode reads the list at the end of an output; there is none in that of another program.
+func readNode(printed string) (all nodeFailures) {
+	at := strings.LastIndex(printed, nodeFailing)
+	if at < 0 {
+		return nil
+	}
+	for _, entry := range strings.Split(junit.Text(printed[at:]).Plain()+"\n", "\ntest at ")[1:] {
+		m := nodeEntry.FindStringSubmatch(entry)
+		if m == nil {
+			continue
+		}
+		f := nodeFailure{file: m[1], name: m[3], text: junit.NodeError(entry[len(m[0]):])}
+		if title := nodeTitle.FindStringSubmatch(f.name); title != nil {
+			f.name, f.counts = title[1], m[2] == "✖" && title[2] == "" && !f.cancelled()
+		}
+		all = append(all, f)
+	}
+	return all
+}
+
+func (f nodeFailure) cancelled() bool { return f.text == "'"+nodeCancelled+"'" }
+
+// called reports whether the report has this name for it. Some versions escape quotes twice.
+func (f nodeFailure) called(name string) bool {
+	return strings.TrimSpace(html.UnescapeString(f.name)) == strings.TrimSpace(html.UnescapeString(name))
+}
+
+// take notes that the report has a bad case. Of one that was cancelled it returns the failure of the group that has caused that.
+func (all nodeFailures) take(t junit.Result) (cause string) {
+	at := slices.IndexFunc(all, func(f nodeFailure) bool { return !f.taken && (f.counts || f.cancelled()) && f.called(t.Name) })
+	if at < 0 {
+		return ""
+	}
+	if all[at].taken = true; !all[at].cancelled() {
+		return ""
+	}
+	within := false // a group that has only not waited for its tests is not listed
+	for i := at + 1; i < len(all); i++ {
+		if within = within || all[i].called(t.Suite); all[i].cancelled() {
+			continue
+		}
+		if !within {
+			break
+		}
+		all[i].taken = true
+		return all[i].text
+	}
+	return ""
+}
+
+// unreported are the failures for which the report has no case.
+func (all nodeFailures) unreported() (cases []junit.Result) {
+	for _, f := range all {
+		if f.counts && !f.taken {
+			cases = append(cases, junit.Result{File: f.file, Name: f.name, Verdict: labmesh.TestFailed, Message: f.text})
+		}
+	}
+	return cases
+}
+
+// nodeSays is the list of failures that this run has printed.
+func (c *commandRun) nodeSays() nodeFailures {
+	const within = 16 << 20
+	return readNode(c.printedSince(output.Stdout, c.from[0], within))
+}
