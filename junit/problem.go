@@ -1,6 +1,7 @@
 package junit
 
 import (
+	"encoding/json"
 	"regexp"
 	"strings"
 )
@@ -32,6 +33,12 @@ func message(head, text string) string {
 	head, text = withoutGoEvents(strings.ReplaceAll(head, cppuBreak, "\n")), withoutGoEvents(text)
 	if m := nodeCause.FindStringSubmatch(text); m != nil {
 		return NodeError(m[1])
+	}
+	if strings.HasPrefix(text, `{"message":`) { // jest-junit writes the error of an afterAll so
+		var thrown struct{ Stack string }
+		if json.Unmarshal([]byte(text), &thrown) == nil && thrown.Stack != "" {
+			return thrown.Stack
+		}
 	}
 	if title := titled.FindString(text); title != "" {
 		return strings.TrimSpace(unindented(text[len(title):]))

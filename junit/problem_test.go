@@ -46,6 +46,8 @@ func TestAFailureHasItsReasonWhereverItsToolPutsThat(t *testing.T) {
 		{"Ginkgo", "Expected\n    <int>: 3\nto equal\n    <int>: 4", "[FAILED] Expected\n    <int>: 3", "Expected <int>: 3 to equal <int>: 4"},
 		{"Catch2, a skip", "", "SKIPPED\nno GPU\nat t.cpp:3", "no GPU"},
 		{"JUnit 5", "Multiple Failures (2 failures)\n\ta.AssertionFailedError: expected: <1>", "a.MultipleFailuresError: Multiple Failures (2 failures)", "a.AssertionFailedError: expected: <1>"},
+		{"Jest, an afterAll", "", `{"message":"","stack":"Error: no \"db\"\n    at a.test.js:3:41"}`, `Error: no "db"`},
+		{"PHPUnit, a data provider", `PHPUnit\Framework\Error`, "a\nThe data provider is invalid.", "The data provider is invalid."},
 		{"busted", "", "a.lua:2: Not equal.\nPassed in:\n2\nExpected:\n3\nstack traceback:\n a.lua:2", "a.lua:2: Not equal. Passed in: 2 Expected: 3"},
 	} {
 		if got := junit.Reason(failure(t, c.head, c.text, "").Message); got != c.want {

@@ -332,7 +332,8 @@ func (p *parser) said(text string) {
 		}
 		return
 	}
-	if first, rest, more := strings.Cut(text, "\n"); more && p.open.calledBy(first) && !strings.Contains(p.head, " ") {
+	if first, rest, more := strings.Cut(text, "\n"); more && !strings.Contains(p.head, " ") &&
+		(p.open.calledBy(first) || first == p.open.Name && strings.HasPrefix(p.head, `PHPUnit\`)) {
 		p.head, text = "", rest // PHPUnit says which test it is, and then why
 	}
 	p.worded = p.worded || text != ""

@@ -53,8 +53,13 @@ func TestCommandWithJUnit(t *testing.T) {
 		"an error that Vitest caught": {oneFails + `printf 'Vitest caught 1 unhandled error during the test run.\nError: down\n' >&2; exit 1`, "a.x", "a.x::a failed\na.x::sh error\n", "Error: down\nVitest caught", false},
 		"the tear-down of Jest":       {oneFails + `echo 'Error: Jest: Got error running globalTeardown - d.js, reason: down' >&2; exit 1`, "a.x", "a.x::a failed\na.x::sh error\n", "reason: down", false},
 		"that of Playwright":          {oneFails + `echo '  1 error was not a part of any test, see above for details'; exit 1`, "a.x", "a.x::a failed\na.x::sh error\n", "not a part of any test", false},
-		"which stopped early":         {oneFails + `printf 'Testing stopped early after 1 maximum allowed failures.\n  1 error was not a part of any test\n'; exit 1`, "a.x", "a.x::a failed\n", "known", false},
-		"no XML":                      {`echo hello >$1`, "a.x", "a.x:: error\n", "no JUnit XML", false},
+		"a suite of GoogleTest alone": {`echo "<testsuite><testcase name='a'/></testsuite>" >$1; echo '[  FAILED  ] Db: SetUpTestSuite or TearDownTestSuite'; exit 1`,
+			"a.x", "a.x::a passed\na.x::sh error\n", "or TearDownTestSuite\nthe command ended", false},
+		"Playwright stopped early": {oneFails + `printf 'Testing stopped early after 1 maximum allowed failures.\n  1 error was not a part of any test\n'; exit 1`, "a.x", "a.x::a failed\n", "known", false},
+		"an error that Deno did not catch": {oneFails + `printf './b.x (uncaught error)\n\033[31merror\033[0m: Error: down\n  at b.x:1\nThis error was not caught from a test and\n'; exit 1`,
+			"b.x", "b.x::a failed\nb.x:: error\n", "Error: down\n  at b.x:1", false},
+		"Deno's last line is no reason": {`echo 'error: Test failed' >&2; echo 'Error: down'; exit 1`, "a.x", "a.x:: error\n", "Error: down\nthe command ended", false},
+		"no XML":                        {`echo hello >$1`, "a.x", "a.x:: error\n", "no JUnit XML", false},
 	} {
 		got := b.run(t, b.attempt(t, nil, suite.Config{Framework: suite.Command, Command: []string{"sh", "-c", c.script, "sh", "{junit}", "{files}"}, Files: strings.Fields(c.files)}))
 		last := ""

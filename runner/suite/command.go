@@ -121,11 +121,11 @@ func (c *commandRun) run(ctx context.Context) (labmesh.Outcome, error) {
 	if c.portWasTaken(exit) {
 		return c.unfinished(ctx), nil
 	}
-	var node nodeFailures
+	var printed string
 	if exit.Code != 0 {
-		node = c.nodeSays()
+		printed = c.printedSince(output.Stdout, c.from[0], printedMax)
 	}
-	seen, err := c.readReport(node)
+	seen, err := c.readReport(printed)
 	if c.judge(exit, seen, err); err == nil {
 		c.took(time.Since(began).Seconds())
 	}
@@ -168,7 +168,7 @@ func (c *commandRun) portWasTaken(exit process.Exit) bool {
 // stopped is the outcome of a command that was not let run to its end.
 func (c *commandRun) stopped(ctx context.Context) labmesh.Outcome {
 	c.cut = true
-	_, _ = c.readReport(nil) // there may be some already
+	_, _ = c.readReport("") // there may be some already
 	return c.unfinished(ctx)
 }
 
@@ -181,8 +181,8 @@ func (c *commandRun) unfinished(ctx context.Context) labmesh.Outcome {
 }
 
 // readReport puts a report among the files to keep, records its test cases and
-// returns the files that they are of. What Node has listed fills the gaps in its report.
-func (c *commandRun) readReport(node nodeFailures) (seen map[string]bool, err error) {
+// returns the files that they are of. What a run that failed has printed fills the gaps in the reports of Node and Deno.
+func (c *commandRun) readReport(printed string) (seen map[string]bool, err error) {
 	seen = map[string]bool{}
 	kept := filepath.Join(c.a.Keep(), c.kept)
 	if info, err := os.Lstat(c.report); err == nil && (info.Mode().IsRegular() || info.IsDir()) { // else an earlier life of this worker has moved it
@@ -213,6 +213,7 @@ func (c *commandRun) readReport(node nodeFailures) (seen map[string]bool, err er
 			c.record(v)
 		}
 	}
+	node := readNode(printed)
 	err = readReports(kept, func(t junit.Result) {
 		if t.Verdict.Bad() {
 			if cause := node.take(t); cause != "" {
@@ -222,7 +223,7 @@ func (c *commandRun) readReport(node nodeFailures) (seen map[string]bool, err er
 		take(t)
 	})
 	if err == nil {
-		for _, t := range node.unreported() {
+		for _, t := range append(node.unreported(), denoFailures(printed)...) {
 			take(t)
 		}
 	}
@@ -296,6 +297,7 @@ var crashCodes = []int{132, 134, 135, 136, 137, 139}
 // judge adds what the test cases do not say: that the program crashed, or
 // failed without a bad case, or that there is no whole report.
 func (c *commandRun) judge(exit process.Exit, seen map[string]bool, err error) {
+	const reasonWithin, outsideWithin = 64 << 10, 1 << 20 // bytes at the end of the output
 	how := ending(exit, nil)
 	v := verdict{verdict: labmesh.TestError}
 	switch {
@@ -315,14 +317,14 @@ func (c *commandRun) judge(exit process.Exit, seen map[string]bool, err error) {
 	case slices.Contains(crashCodes, exit.Code) && exit.Code != (c.badCases()-c.bad)%256: // Mocha ends with the number of its failures
 		v.verdict, v.message = labmesh.TestCrashed, fmt.Sprintf("%s ended with %s, as after a crash%s", c.called(), how, c.saidLast())
 	case exit.Code != 0:
-		if what := c.failedOutside(); what != "" { // the bad cases may be flaky, or in quarantine
+		if what := failedOutside(c.plainEnd(outsideWithin)); what != "" { // the bad cases may be flaky, or in quarantine
 			c.blame(verdict{verdict: labmesh.TestError, message: what + c.saidLast()}, seen)
 		}
 		return
 	default:
 		return
 	}
-	if reason := c.reason(); reason != "" && v.verdict == labmesh.TestError && exit.Code != 0 {
+	if reason := cmp.Or(firstComplaint(c.plainEnd(reasonWithin)), failedOutside(c.plainEnd(outsideWithin))); reason != "" && v.verdict == labmesh.TestError && exit.Code != 0 {
 		v.message = reason + "\n" + v.message
 	}
 	c.blame(v, seen)

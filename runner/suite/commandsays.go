@@ -30,29 +30,25 @@ var complaint = regexp.MustCompile(`(?:Test suite failed to run|Error in .*\) :|
 // quotesSource is the line in which RSpec shows what has raised an error.
 var quotesSource = regexp.MustCompile(`Failure/Error:.*`)
 
-// reason is what this run first complained of, in a line; "" where nothing reads so.
-func (c *commandRun) reason() string { return firstComplaint(c.plainEnd(64 << 10)) }
-
 // plainEnd is the end of both streams of this run, without colours.
 func (c *commandRun) plainEnd(most int64) string {
 	return junit.Text(c.printedSince(output.Stderr, c.from[1], most) + "\n" + c.printedSince(output.Stdout, c.from[0], most)).Plain()
 }
 
+// firstComplaint is what an output first complains of, in a line; "" where nothing reads so.
 func firstComplaint(said string) string {
 	const most = 300
-	said = strings.Replace(said, "\nerror: Test failed\n", "\n", 1) // Deno ends so, whatever was wrong
+	said = strings.Replace("\n"+said, "\nerror: Test failed\n", "\n", 1) // Deno ends so, whatever was wrong
 	found := cmp.Or(complaint.FindString(quotesSource.ReplaceAllString(said, "")), complaint.FindString(said))
 	return clip(strings.Join(strings.Fields(found), " "), most)
 }
 
-// outsideTests is how RSpec, Vitest, Jest and Playwright say that something has failed which is no test, and so not in their reports.
+// outsideTests is how RSpec, Vitest, Jest, Playwright and GoogleTest say that something has failed which is no test. Their reports lack it.
 var outsideTests = regexp.MustCompile(`(?m)^ *(An error occurred in an .after\(:\w+\). hook|Vitest caught \d+ unhandled error|` +
-	`\w*Error: Jest: Got error running globalTeardown|\d+ errors? (was|were) not a part of any test).*`)
+	`\w*Error: Jest: Got error running globalTeardown|\d+ errors? (was|were) not a part of any test|\[  FAILED  \] \S+: SetUpTestSuite or).*`)
 
-// failedOutside says what has failed in this run besides its tests, with the reason first; "" where nothing reads so.
-func (c *commandRun) failedOutside() string {
-	const within = 1 << 20
-	said := c.plainEnd(within)
+// failedOutside says what has failed by an output besides tests, with the reason first; "" where nothing reads so.
+func failedOutside(said string) string {
 	at := outsideTests.FindStringIndex(said)
 	if at == nil || strings.Contains(said, "Testing stopped early after") { // Playwright counts that as such an error
 		return ""
@@ -90,11 +86,13 @@ func (c *commandRun) perlDied() (why string) {
 	return why
 }
 
+// printedMax is how much of an output is searched for the failures that a report lacks.
+const printedMax = 16 << 20
+
 // bunSays is what Bun has printed of the next failure of a test with this name; "" for another program.
 func (c *commandRun) bunSays(test string) string {
-	const within = 16 << 20
 	if c.bun == nil {
-		c.bun = readBun(c.printedSince(output.Stderr, c.from[1], within))
+		c.bun = readBun(c.printedSince(output.Stderr, c.from[1], printedMax))
 	}
 	return c.bun.take(test)
 }

@@ -123,9 +123,3 @@ func (all nodeFailures) unreported() (cases []junit.Result) {
 	}
 	return cases
 }
-
-// nodeSays is the list of failures that this run has printed.
-func (c *commandRun) nodeSays() nodeFailures {
-	const within = 16 << 20
-	return readNode(c.printedSince(output.Stdout, c.from[0], within))
-}
