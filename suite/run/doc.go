@@ -163,6 +163,8 @@ type Ran struct {
 	suite.Source
 	Chunk suite.ChunkID
 	Error string // why what it left could not be taken in, or it broke off; "" when neither
+
+	void bool // its files are lost, and its tests run again but for failures that stand
 }
 
 // Share is what one worker did.

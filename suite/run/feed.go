@@ -2,7 +2,6 @@ package run
 
 import (
 	"encoding/json"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -58,7 +57,6 @@ func (r *runner) started(t *task, info api.Task) {
 func (r *runner) recorded(t *task, tests *api.EventTests) {
 	t.heard = time.Now()
 	r.fleet.able[tests.Worker], t.spare = true, false
-	t.failed = t.failed || slices.ContainsFunc(tests.Cases, func(c labmesh.TestCase) bool { return c.Verdict.Bad() && !c.Quarantined })
 	src := suite.Source{Task: t.id, Attempt: tests.Attempt, Worker: tests.Worker}
 	if !r.queue.Recorded(t.chunk.ID, src, tests.From, tests.Cases, time.Now()) || tests.Omitted > 0 {
 		t.behind = true // the ledger has them all
@@ -100,11 +98,8 @@ func (r *runner) ended(t *task, info api.Task, message string, cause labmesh.Cau
 	repeated := filesLost && r.repeats(t.chunk)
 	r.queue.Ended(t.chunk.ID, src, end, time.Now())
 	delete(r.chunks, t.id)
-	if replaced := repeated || end.Void && r.cfg.Outputs && (!t.failed || r.cfg.Retries > 0); end.Started && !replaced && !t.spare {
-		s := r.shares[src.Worker]
-		s.Chunks++
-		r.shares[src.Worker] = s
-		one := Ran{Source: src, Chunk: t.chunk.ID}
+	if end.Started && !repeated && !t.spare {
+		one := Ran{Source: src, Chunk: t.chunk.ID, void: end.Void && r.cfg.Outputs}
 		if info.Status != labmesh.Completed && cause != labmesh.CauseExit && cause != labmesh.CauseCancelled {
 			one.Error = message
 		}

@@ -83,12 +83,7 @@ func (r *runner) takeUp() error {
 	flush := func() {
 		if len(cases) > 0 {
 			r.queue.Resumed(src, cases, time.Now())
-			if retried := r.cfg.Outputs && cases[0].Try <= 1 && r.cfg.Retries > 0; broke == "" || !retried {
-				r.ran = append(r.ran, Ran{Source: src, Error: broke})
-			}
-			s := r.shares[src.Worker]
-			s.Chunks++
-			r.shares[src.Worker] = s
+			r.ran = append(r.ran, Ran{Source: src, Error: broke, void: broke != "" && r.cfg.Outputs && cases[0].Try <= 1})
 		}
 		cases = nil
 	}

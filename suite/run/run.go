@@ -57,7 +57,6 @@ type task struct {
 	late     time.Time // when it was submitted, of an opening that came after the first and has had no cases
 	recalled bool
 	spare    bool // an opening that has run no test: what it writes is no part of the suite
-	failed   bool // a test of it has, outside of quarantine
 	behind   bool // records of it are only in the ledger
 	attempt  int
 }
@@ -413,10 +412,22 @@ func (r *runner) show(final bool) {
 	r.cfg.Show(p)
 }
 
+// counted are the chunks, in their order, but for those whose files are lost and not missed: all that they ran has run again.
+func counted(ran []Ran, results []suite.Result) []Ran {
+	stands := map[suite.Source]bool{}
+	for i := range results {
+		if results[i].Bad() {
+			stands[results[i].Last().Source] = true
+		}
+	}
+	ran = slices.DeleteFunc(slices.Clone(ran), func(c Ran) bool { return c.void && !stands[c.Source] })
+	slices.SortStableFunc(ran, func(a, b Ran) int { return cmp.Compare(a.Chunk, b.Chunk) })
+	return ran
+}
+
 func (r *runner) report() *Report {
 	rep := &Report{ID: r.cfg.ID, Name: r.cfg.Name, Framework: r.cfg.Framework, Began: r.link.began, Took: time.Since(r.link.began), Errors: r.others.errors(),
-		Collection: r.collector.collects, Chunks: len(r.byID), Workers: r.shares, History: r.history, Part: r.cfg.Shards.Part > 0,
-		Ran: slices.SortedFunc(slices.Values(r.ran), func(a, b Ran) int { return cmp.Compare(a.Chunk, b.Chunk) })}
+		Collection: r.collector.collects, Chunks: len(r.byID), Workers: r.shares, History: r.history, Part: r.cfg.Shards.Part > 0}
 	if r.queue != nil {
 		rep.Spared = rep.Part && r.queue.Counts().Total == 0 &&
 			(len(r.cfg.Files) > 0 || slices.ContainsFunc(r.others.lists, func(l suite.List) bool { return len(l.Cases) > 0 }))
@@ -425,6 +436,12 @@ func (r *runner) report() *Report {
 	}
 	if at := slices.IndexFunc(r.others.lists, func(l suite.List) bool { return len(l.Unrun) > 0 }); at >= 0 {
 		rep.Unrun = r.others.lists[at].Unrun
+	}
+	rep.Ran = counted(r.ran, rep.Results)
+	for _, ran := range rep.Ran {
+		s := r.shares[ran.Worker]
+		s.Chunks++
+		r.shares[ran.Worker] = s
 	}
 	for _, res := range rep.Results {
 		for _, run := range res.Runs {

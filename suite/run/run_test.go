@@ -507,6 +507,28 @@ func TestWhatALostChunkCoveredIsCoveredAgain(t *testing.T) {
 	})
 }
 
+func TestALostChunkIsMissedOnlyForAFailureThatStands(t *testing.T) {
+	t.Parallel()
+	for has, missed := range map[string]bool{"torch": false, "numpy": true} {
+		synctest.Test(t, func(t *testing.T) {
+			const id, noTorch = "test_a.py::test_a", "E   ModuleNotFoundError: No module named 'torch'"
+			m := newFake("w1", "w2")
+			m.also = map[labmesh.WorkerID]string{"w1": line(id, `,"has":["git"]`) + lines(100), "w2": line(id, fmt.Sprintf(`,"has":[%q]`, has)) + lines(100)}
+			m.machines = map[labmesh.WorkerID]fakeMachine{"w1": {lacks: map[string]string{id: noTorch}}, "w2": {imports: 500 * time.Millisecond}}
+			time.AfterFunc(1500*time.Millisecond, func() {
+				m.mu.Lock()
+				defer m.mu.Unlock()
+				m.dead["w1"] = true
+			})
+			cfg := config(m)
+			cfg.TestFiles, cfg.Outputs = 1, true
+			if rep := within(t, m, cfg); rep.OK() == missed || slices.ContainsFunc(rep.Ran, func(c run.Ran) bool { return c.Error != "" }) != missed {
+				t.Errorf("the other has %s: %+v in %+v", has, rep.Counts, rep.Ran)
+			}
+		})
+	}
+}
+
 func TestALostRetryLosesNoFiles(t *testing.T) {
 	t.Parallel()
 	eachWay(t, func(t *testing.T, w way) {
