@@ -78,6 +78,20 @@ func TestALineForAShellIsReadByOne(t *testing.T) {
 	}
 }
 
+func TestWithoutAPathAllOfAProjectRuns(t *testing.T) {
+	for _, c := range []struct{ file, args, want string }{
+		{"setup.py", "", "."}, {"pyproject.toml", "-x", ". -x"}, {"go.mod", "-run TestA", ". -run TestA"},
+		{"notes.txt", "", ""}, {"setup.py", "test_a.py", ""}, {"setup.py", "-x test_a.py", ""},
+	} {
+		t.Chdir(tree(t, map[string]string{c.file: "", "test_a.py": ""}))
+		f := &testFlags{}
+		paths, rest, err := f.defaultPaths(&app{err: new(strings.Builder)}, strings.Fields(c.args))
+		if strings.Join(append(paths, rest...), " ") != c.want || (exitCode(err) == exitUsage) != (c.want == "") || err == nil && f.framework != "" {
+			t.Errorf("%+v: %q %q by %q, %v", c, paths, rest, f.framework, err)
+		}
+	}
+}
+
 func TestWithoutAPathPytestHasItsOwn(t *testing.T) {
 	t.Chdir(tree(t, map[string]string{"pytest.ini": "[pytest]\ntestpaths = t checks.py\naddopts = -vx", "none.ini": "", "t/pytest.ini": "", "t/test_a.py": "", "checks.py": ""}))
 	var said strings.Builder

@@ -26,6 +26,11 @@ const inFind = `(?:packages\.find\].*\n(?:(?:[^\[\n].*)?\n)*?\s*|\bfind\.|\bfind
 // projectFiles say how a project is installed.
 var projectFiles = []string{"pyproject.toml", "setup.cfg", "setup.py"}
 
+// IsProject reports whether a directory is the top of a Python project or of a Go module.
+func IsProject(dir string) bool {
+	return slices.ContainsFunc(append([]string{"go.mod"}, projectFiles...), func(name string) bool { return isFile(filepath.Join(dir, name)) })
+}
+
 // sourceSigns are how projects name the directories that hold their packages.
 var sourceSigns = []*regexp.Regexp{
 	regexp.MustCompile(`package[-_]dir\s*=\s*(?:dict\()?\{?\s*["']{2}\s*[:=]\s*["']([^"']+)["']`), // setuptools
