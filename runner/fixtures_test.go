@@ -149,3 +149,29 @@ def test_other(): pass
 		}
 	}
 }
+
+func TestGuardsAreFoundInSetUpsThatCallOneAnother(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	text := `import resource, unittest
+has = int(open("/proc/self/statm").read().split()[0]) * resource.getpagesize()
+resource.setrlimit(resource.RLIMIT_AS, (has + (500 << 20), -1))  # a search without end stops there
+class Rig(unittest.TestCase):
+    def setUp(self):
+        if has: self.skipTest("no rig")
+        super().setUp()
+        self.a()
+    def a(self): ` + strings.Repeat("self.b(); ", 1000) + `
+    def b(self): ` + strings.Repeat("self.setUp(); self.c(); ", 1000) + `
+    def c(self):
+        if not has: self.skipTest("no power")
+    def test_a(self): pass
+    def test_other(self): pass
+`
+	for _, framework := range []suite.Framework{suite.Pytest, suite.Unittest} {
+		said := fixturesOf(t, runChunk(t, map[string]string{"test_a.py": text}, suite.Config{Framework: framework, Cases: []string{"test_a.py::Rig::test_a"}}))
+		if got := slices.Collect(maps.Values(said.SkippedBy)); !slices.Equal(got, []string{"no rig"}) {
+			t.Errorf("%s: %q", framework, got)
+		}
+	}
+}

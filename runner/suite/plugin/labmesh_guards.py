@@ -74,12 +74,14 @@ class Guards:
 
     def _within(self, function: FunctionType, depth: int) -> "list[Guard]":
         if function not in self._found and depth <= DEPTH_MAX:
-            found = self._found[function] = []
+            self._found[function] = []  # for where it names itself, as by super().setUp()
             called = {name: self._within(helper, depth + 1) for name, helper in self._helpers(function)}
+            found: list[Guard] = []
             if any(called.values()) or SKIPS.intersection(function.__code__.co_names):
                 found += guards_in(function, called, self._fixtures and depth == 0)
             for inner in functions([vars(function)], "__wrapped__"):
                 found += self._within(inner, depth + 1)
+            self._found[function] = list({ascii(guard): guard for guard in found}.values())  # once, however often helpers call one another
         return self._found.get(function, [])
 
     def _helpers(self, function: FunctionType) -> "Iterator[tuple[str, FunctionType]]":
