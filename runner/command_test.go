@@ -86,12 +86,14 @@ func TestWhatNodeListsFillsTheGapsInItsReport(t *testing.T) {
 <testsuite name="hasty"><testcase name="late">CANCELLED</testcase></testsuite>
 <testsuite name="parent"><testcase name="child"/></testsuite>
 <testcase name="says &amp;quot;no&amp;quot;"><failure message="no"/></testcase>
+<testcase name="cut"><failure message="Error: long"/></testcase>
 <testcase name="later"><skipped type="todo" message="true"/><failure message="not yet"/></testcase></testsuites>`, "CANCELLED", `<failure message="`+cancelled+`"/>`)
 	list := "✖ failing tests:\n"
 	for _, entry := range []string{
 		"a\n  '" + cancelled + "'", "inner\n  '" + cancelled + "'", "b\n  '" + cancelled + "'",
 		"db (3.1ms)\n  Error: db down\n      at hook (a.x:2:3)\n      at TestHook.run (node:internal/test_runner/test:796:25)",
-		"late (0.9ms)\n  '" + cancelled + "'", "parent (0.6ms)\n  Error: its own", `says "no" (1ms)` + "\n  Error: no", "later (1ms) # one day\n  Error: not yet",
+		"late (0.9ms)\n  '" + cancelled + "'", "parent (0.6ms)\n  Error: its own", `says "no" (1ms)` + "\n  Error: no",
+		"cut short (1ms)\n  Error: long", "later (1ms) # one day\n  Error: not yet",
 	} {
 		list += "\ntest at a.x:1:1\n✖ " + entry + "\n"
 	}
@@ -100,7 +102,7 @@ func TestWhatNodeListsFillsTheGapsInItsReport(t *testing.T) {
 		return b.run(t, b.attempt(t, map[string]string{"report": report, "list": list},
 			suite.Config{Framework: suite.Command, Command: []string{"sh", "-c", "cp report $1; cat list; exit " + code, "sh", "{junit}", "{file}"}, Files: []string{"a.x"}}))
 	}
-	const reported = "a.x::a failed\na.x::b failed\na.x::late failed\na.x::child passed\na.x::says &quot;no&quot; failed\na.x::later xfailed\n"
+	const reported = "a.x::a failed\na.x::b failed\na.x::late failed\na.x::child passed\na.x::says &quot;no&quot; failed\na.x::cut failed\na.x::later xfailed\n"
 	got := run("1")
 	if got.verdicts() != reported+"a.x::parent failed\n" {
 		t.Error(got.verdicts())

@@ -94,6 +94,9 @@ func (f nodeFailure) called(name string) bool {
 // take notes that the report has a bad case. Of one that was cancelled it returns the failure of the group that has caused that.
 func (all nodeFailures) take(t junit.Result) (cause string) {
 	at := slices.IndexFunc(all, func(f nodeFailure) bool { return !f.taken && (f.counts || f.cancelled()) && f.called(t.Name) })
+	if at < 0 { // a name with control characters, or a very long one, is another there
+		at = slices.IndexFunc(all, func(f nodeFailure) bool { return !f.taken && f.counts && f.text == t.Message })
+	}
 	if at < 0 {
 		return ""
 	}
