@@ -51,6 +51,7 @@ func TestCommandWithJUnit(t *testing.T) {
 		"beside it a hook of RSpec": {oneFails + "printf 'Error: known\\nAn error occurred in an `after(:suite)` hook.\\nFailure/Error: raise\\n\\nRuntimeError:\\n  down\\n'; exit 1",
 			"a.x", "a.x::a failed\na.x::sh error\n", "RuntimeError: down\nAn error occurred", false},
 		"an error that Vitest caught": {oneFails + `printf 'Vitest caught 1 unhandled error during the test run.\nError: down\n' >&2; exit 1`, "a.x", "a.x::a failed\na.x::sh error\n", "Error: down\nVitest caught", false},
+		"a suite of Jasmine":          {oneFails + `printf 'Error: known\nSuite error: db\n  Message:\n    Error: down\n'; exit 3`, "a.x", "a.x::a failed\na.x::sh error\n", "Error: down\nSuite error: db", false},
 		"the tear-down of Jest":       {oneFails + `echo 'Error: Jest: Got error running globalTeardown - d.js, reason: down' >&2; exit 1`, "a.x", "a.x::a failed\na.x::sh error\n", "reason: down", false},
 		"that of Playwright":          {oneFails + `echo '  1 error was not a part of any test, see above for details'; exit 1`, "a.x", "a.x::a failed\na.x::sh error\n", "not a part of any test", false},
 		"a suite of GoogleTest alone": {`echo "<testsuite><testcase name='a'/></testsuite>" >$1; echo '[  FAILED  ] Db: SetUpTestSuite or TearDownTestSuite'; exit 1`,

@@ -43,8 +43,9 @@ func firstComplaint(said string) string {
 	return clip(strings.Join(strings.Fields(found), " "), most)
 }
 
-// outsideTests is how RSpec, Vitest, Jest, Playwright and GoogleTest say that something has failed which is no test. Their reports lack it.
-var outsideTests = regexp.MustCompile(`(?m)^ *(An error occurred in an .after\(:\w+\). hook|Vitest caught \d+ unhandled error|` +
+// outsideTests is how RSpec, Vitest, Jasmine, Jest, Playwright and GoogleTest say that something has failed which is no test.
+// Their reports lack it.
+var outsideTests = regexp.MustCompile(`(?m)^ *(An error occurred in an .after\(:\w+\). hook|Vitest caught \d+ unhandled error|Suite error: |` +
 	`\w*Error: Jest: Got error running globalTeardown|\d+ errors? (was|were) not a part of any test|\[  FAILED  \] \S+: SetUpTestSuite or).*`)
 
 // failedOutside says what has failed by an output besides tests, with the reason first; "" where nothing reads so.
@@ -54,7 +55,7 @@ func failedOutside(said string) string {
 		return ""
 	}
 	line := strings.TrimSpace(said[at[0]:at[1]])
-	if reason := firstComplaint(said[at[0]:]); reason != "" && !strings.HasPrefix(line, reason) {
+	if reason := firstComplaint(said[at[1]:]); reason != "" && !strings.Contains(line, "reason: ") {
 		return reason + "\n" + line
 	}
 	return line
