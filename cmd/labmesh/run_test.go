@@ -138,8 +138,9 @@ func TestTestWithoutSuchAFile(t *testing.T) {
 	n := newFakeNode(t)
 	n.labmesh(t, "test", "no/such/test.py").want(t, 2, "", "there is no test file no/such/test.py")
 	n.labmesh(t, "test", "--", "-x").want(t, 2, "", "before --")
-	n.labmesh(t, "test", ".", "-race").want(t, 2, "", "flags of the framework follow --")
-	n.labmesh(t, "test", ".", "-x").want(t, 2, "", "flags of the framework follow --")
+	for flag, example := range map[string]string{"-race": "./... -- -race", "-count=1": "./... -- -race", "-x": ". -- -x", "--tb=short": ". -- --tb"} {
+		n.labmesh(t, "test", ".", flag).want(t, 2, "", "flags of the framework follow --, as in labmesh test "+example+"\n")
+	}
 	n.labmesh(t, "test", "run_test.go", "--junit", "no/such/dir/x.xml").want(t, 2, "", "there is no directory no/such/dir")
 	if len(n.specs) > 0 {
 		t.Errorf("submitted %v", n.specs)

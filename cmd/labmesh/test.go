@@ -136,12 +136,18 @@ or could not be collected; 2 no tests, or bad usage; 3 no node; 130 interrupted.
 
 // testFlagError says where the flags of a framework go. Go's -race and -run look like a bad value of -r.
 func testFlagError(cmd *cobra.Command, err error) error {
-	_, unknown := errors.AsType[*pflag.NotExistError](err)
+	missing, unknown := errors.AsType[*pflag.NotExistError](err)
 	wrong, valued := errors.AsType[*pflag.InvalidValueError](err)
-	if err = cmd.Root().FlagErrorFunc()(cmd, err); unknown || valued && wrong.GetFlag().Shorthand == "r" {
-		return fmt.Errorf("%w; flags of the framework follow --, as in labmesh test ./... -- -race", err)
+	err, example := cmd.Root().FlagErrorFunc()(cmd, err), "./... -- -race"
+	switch {
+	case unknown && missing.GetSpecifiedShortnames() == "":
+		example = ". -- --" + missing.GetSpecifiedName()
+	case unknown && len(missing.GetSpecifiedShortnames()) == 1:
+		example = ". -- -" + missing.GetSpecifiedName()
+	case !unknown && (!valued || wrong.GetFlag().Shorthand != "r"):
+		return err
 	}
-	return err
+	return fmt.Errorf("%w; flags of the framework follow --, as in labmesh test %s", err, example)
 }
 
 // testPaths runs what paths are: a suite, or programs.
