@@ -66,11 +66,8 @@ func (r *testRun) submit(ctx context.Context, spec labmesh.Spec) (reply api.Subm
 // ofRunner are the variables that tell of the machine which submits a suite: the next try of a job may have another.
 var ofRunner = []string{labmesh.RootVariable, labmesh.ZoneVariable, labmesh.UmaskVariable, testOpenFiles, suiterun.PytestAt, suiterun.HomeHas, testOrder}
 
-// resume finds the suite of an earlier try of this job, unless it failed, was cancelled or has lost its report; else it submits spec.
-//
-// The tries have numbered idempotency keys, so two jobs that come at once get one suite. The keys depend on the files and the
-// settings, so that no job of a matrix reports the results of another.
-func (r *testRun) resume(ctx context.Context, spec labmesh.Spec, job suiterun.Job) (api.SubmitReply, error) {
+// inEachTry is a job without what differs between its tries. files is the id of its bundle without an outline.
+func inEachTry(job suiterun.Job, files string) suiterun.Job {
 	job.Suite, job.Recent, job.Task.Env = "", nil, maps.Clone(job.Task.Env) // they differ with each checkout
 	job.Task.StartAfter, job.Task.Deadline = time.Time{}, time.Time{}       // and these with each try, where they are given as durations
 	for _, name := range ofRunner {
@@ -80,8 +77,16 @@ func (r *testRun) resume(ctx context.Context, spec labmesh.Spec, job suiterun.Jo
 	if job.Task.Env[labmesh.LocaleVariable] == locale.Plain {
 		delete(job.Task.Env, labmesh.LocaleVariable)
 	}
-	job.Task.Bundle, job.Imports, job.Programs, job.Starts = r.files, nil, nil, nil // the files tell these, and an older labmesh has none
-	same, err := json.Marshal([]any{r.f.resume, spec.Name, job})
+	job.Task.Bundle, job.Imports, job.Programs, job.Starts = files, nil, nil, nil // the files tell these, and an older labmesh has none
+	return job
+}
+
+// resume finds the suite of an earlier try of this job, unless it failed, was cancelled or has lost its report; else it submits spec.
+//
+// The tries have numbered idempotency keys, so two jobs that come at once get one suite. The keys depend on the files and the
+// settings, so that no job of a matrix reports the results of another.
+func (r *testRun) resume(ctx context.Context, spec labmesh.Spec, job suiterun.Job) (api.SubmitReply, error) {
+	same, err := json.Marshal([]any{r.f.resume, spec.Name, inEachTry(job, r.files)})
 	if err != nil {
 		return api.SubmitReply{}, fmt.Errorf("encode the suite: %w", err)
 	}
