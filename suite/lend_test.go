@@ -74,6 +74,9 @@ func TestAnInterpreterEndsEarlyForSomebodyWhoWaits(t *testing.T) {
 			if len(ended) == 0 || ended[0] > c.by || ended[0] < max(c.from, 9*c.start) || len(m.chunks) > len(alone.chunks)+c.more || m.now > 1.06*alone.now || m.behind > 0 {
 				t.Errorf("they ended at %.1f; %.1f s in %d interpreters, against %.1f s in %d; %d cases out of order", ended, m.now, len(m.chunks), alone.now, len(alone.chunks), m.behind)
 			}
+			if len(ended) > 1 && ended[1]-ended[0] < 9 {
+				t.Errorf("they ended at %.1f: the scheduler had no time to hand on the slot", ended)
+			}
 			if c.opts.Together != "" && m.begins != 40 {
 				t.Errorf("%d pieces of files", m.begins)
 			}
