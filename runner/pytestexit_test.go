@@ -30,6 +30,20 @@ def test_next(): pass
 	c.want(t, cases[3], labmesh.TestPassed, "")
 }
 
+// TestAHookThatRaisesIsTheReasonOfItsTest: pytest calls that an internal error, and ends.
+func TestAHookThatRaisesIsTheReasonOfItsTest(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	for _, hook := range []string{"pytest_runtest_makereport(item)", "pytest_runtest_logreport(report)"} {
+		conf := "def " + hook + ":\n    if any('hit' in one.nodeid for one in locals().values()): raise RuntimeError('no browser')\n"
+		cases := ids("test_a.py::test_hit test_a.py::test_next")
+		c := runChunk(t, map[string]string{"conftest.py": conf, "test_a.py": "def test_hit(): pass\ndef test_next(): pass\n"},
+			suite.Config{Framework: suite.Pytest, Cases: cases})
+		c.want(t, cases[0], labmesh.TestCrashed, "ended by an internal error of pytest, RuntimeError: no browser\n")
+		c.want(t, cases[1], labmesh.TestPassed, "")
+	}
+}
+
 // TestASessionThatEndsBadlyOutsideATestFailsTheSuite, as when a plugin finds a leak.
 func TestASessionThatEndsBadlyOutsideATestFailsTheSuite(t *testing.T) {
 	t.Parallel()

@@ -113,6 +113,11 @@ class Plugin:
         well = getattr(excinfo.value, "returncode", None) == 0 and not any(report.failed for some in (self.reports, *self.beside.values()) for report in some)
         self.events.write("interrupted", text=self.helpers.clip(str(excinfo.exconly()), 3000), verdict="skipped" if well else "crashed")
 
+    def pytest_internalerror(self, excinfo):
+        """A hook has raised. The stack is in pytest's output."""
+        why = first_line(str(excinfo.exconly())) or excinfo.typename
+        self.events.write("interrupted", text="an internal error of pytest, " + why, verdict="crashed")
+
     # Collection.
 
     def id_of(self, item):
