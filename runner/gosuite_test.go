@@ -153,6 +153,8 @@ func TestV(t *testing.T)    { print("no newline") }
 `,
 		"loud/l_test.go": head("loud", "\"os\"\n") + `func TestMain(m *testing.M) { os.Args = os.Args[:1]; m.Run() }
 func TestL(t *testing.T)    { t.Error("the reason") }
+func TestM(t *testing.T)    {}
+func TestN(t *testing.T)    { print(string(make([]byte, 1020))); t.Run("sub", func(t *testing.T) { t.Error("after a long line") }) }
 `,
 		"nest/n_test.go":       head("nest", "") + "func TestN(t *testing.T) { t.Run(\"a b\", func(t *testing.T) { t.Run(\"in\", func(t *testing.T) { t.Error(\"within\") }) }) }\n",
 		"below/go.mod":         "module example.com/below\n\ngo 1.21\n",
@@ -166,7 +168,8 @@ func TestL(t *testing.T)    { t.Error("the reason") }
 		"a failure after the last test":         {suite.Config{Paths: []string{"./leaks"}}, "./leaks::TestL passed\n./leaks:: error something leaked\n"},
 		"TestMain runs none":                    {suite.Config{Paths: []string{"./leaves"}}, "./leaves::TestL skipped its TestMain leaves them out\n"},
 		"TestMain drops the flags":              {suite.Config{Paths: []string{"./mute"}}, "./mute::TestM passed\n"},
-		"and a test fails":                      {suite.Config{Paths: []string{"./loud"}}, "./loud::TestL error the reason\n"},
+		"and a test fails":                      {suite.Config{Paths: []string{"./loud"}}, "./loud::TestL failed the reason\n./loud::TestN failed after a long line\n./loud::TestM passed\n"},
+		"one that is not asked for":             {suite.Config{Paths: []string{"./loud::TestL", "./loud::TestM"}}, "./loud::TestL failed the reason\n./loud::TestM error after a long line\n"},
 		"TestMain sets -v":                      {suite.Config{Paths: []string{"./verbose"}}, "./verbose::TestV passed\n"},
 		"run three times":                       {suite.Config{Paths: []string{"./again::TestB"}, Args: []string{"-count=3"}}, "./again::TestB/sub passed\n./again::TestB failed the second time\n"},
 		"a flag of its own":                     {suite.Config{Paths: []string{"./again::TestOwn"}, Args: []string{"-own"}}, "./again::TestOwn passed\n"},

@@ -49,7 +49,7 @@ type Signs struct {
 	Joins string `json:"-"`
 	// Races says that the race detector is to see the cases of its file side by side. Such a file is not parted either.
 	Races bool `json:"-"`
-	// Single says that its file seems to use what a machine has once, such as a database. Nor is that parted.
+	// Single says that its file seems to use what a machine has once, such as a database, or to run all its tests each time. Nor is that parted.
 	Single bool `json:"-"`
 	// Quick says that nothing in the text of its file suggests a long run. Such a file is parted only by its own times.
 	Quick bool `json:"-"`

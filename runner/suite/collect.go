@@ -43,7 +43,7 @@ type collected struct {
 	Races   bool   `json:"races,omitempty"`   // the race detector is to see the parallel tests of its package side by side
 	Quick   bool   `json:"quick,omitempty"`   // nothing in the tests of its package says that they take long
 	Checked bool   `json:"checked,omitempty"` // its package looks for leaks when all its tests have passed
-	Single  bool   `json:"single,omitempty"`  // its package seems to use what a machine has once
+	Single  bool   `json:"single,omitempty"`  // its package is not to be split, as when it uses what a machine has once
 	Tie     int    `json:"tie,omitempty"`     // the same for files that have tests of one xdist_group
 	Marked  bool   `json:"marked,omitempty"`  // a mark skips it here
 	Excused bool   `json:"excused,omitempty"` // a mark expects it to fail here

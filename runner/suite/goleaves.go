@@ -40,6 +40,9 @@ func usesMachine(source []byte) bool {
 // checksLeaks is a TestMain that speaks of leaks, as one does that calls goleak.
 var checksLeaks = regexp.MustCompile(`func TestMain\((.*\n+\t)*.*[lL]eak`)
 
+// dropsFlags is a TestMain that keeps only the name of its program. Each part of its package would run all tests.
+var dropsFlags = regexp.MustCompile(`func TestMain\((.*\n+\t)*.*os\.Args = (os\.Args\[0?:1\]|\[\]string\{(os\.Args\[0\]|"[^"]*")\})`)
+
 // goState is what the tests of a package seem to leave to one another.
 type goState struct {
 	leaving  map[string]bool  // tests that leave something behind
@@ -48,7 +51,7 @@ type goState struct {
 	tests    []string         // so far
 	skips    bool             // one of them skips itself for want of an earlier one
 	parallel int              // of them run beside others
-	single   bool             // they use what a machine has once
+	single   bool             // they are not to be split, as when they use what a machine has once
 	checked  bool             // a TestMain looks for leaks
 	long     bool             // they may take long
 }
@@ -57,7 +60,7 @@ type goState struct {
 func (s *goState) file(f *ast.File, source []byte) {
 	s.long = s.long || mayTakeLong(f)
 	s.checked = s.checked || checksLeaks.Match(source)
-	s.single = s.single || usesMachine(source)
+	s.single = s.single || usesMachine(source) || dropsFlags.Match(source)
 }
 
 // declare takes a declaration at the top of a test file.

@@ -76,3 +76,17 @@ func TestWhatAMachineHasOnceIsSeen(t *testing.T) {
 		}
 	}
 }
+
+func TestAMainThatDropsTheFlagsKeepsItsPackageWhole(t *testing.T) {
+	t.Parallel()
+	for body, want := range map[string]bool{
+		"setUp()\n\tos.Args = os.Args[:1]": true, "os.Args = []string{os.Args[0]}": true, `os.Args = []string{"tool"}`: true,
+		`os.Args = append(os.Args, "-x")`: false, "m.Run()\n}\n\nfunc TestA(t *testing.T) {\n\tos.Args = os.Args[:1]": false,
+	} {
+		dir := t.TempDir()
+		must.Do(t, os.WriteFile(filepath.Join(dir, "a_test.go"), []byte("package a\nfunc TestMain(m *testing.M) {\n\t"+body+"\n}\n"), 0o600))
+		if _, state, err := readGoTests(dir, []string{"a_test.go"}); err != nil || state.single != want {
+			t.Errorf("%s: %+v, %v", body, state, err)
+		}
+	}
+}

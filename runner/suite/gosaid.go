@@ -17,6 +17,7 @@ type goSaid struct {
 	failed map[string]string    // by import path: why the package failed
 	none   bool                 // the package had no test to run
 	fell   string               // the line that tells of a race before its tests, or a race or a crash after them
+	mute   goMute
 }
 
 const raceLine = "WARNING: DATA RACE\n"

@@ -85,6 +85,9 @@ func (s *goSession) event(e goEvent) {
 		textOf(s.said.builds, e.ImportPath).add(e.Output)
 		return
 	}
+	if len(s.order) == 0 && e.Output != "" {
+		s.said.mute.take(e.Output)
+	}
 	top, _, _ := strings.Cut(e.Test, "/")
 	switch {
 	case e.Action == goTimeout && e.Test == "":
@@ -318,7 +321,7 @@ func (s *goSession) rest(why string, exit process.Exit) {
 	case s.clean && s.chooses:
 		v.verdict, v.message = labmesh.TestSkipped, "its package chooses its tests itself, and leaves it out"
 	case s.clean && len(s.order) == 0 && !s.said.none:
-		if v.message = "its package says nothing of single tests, as when TestMain drops the flags in os.Args\n" + why; s.passed {
+		if v.message = "its package says nothing of single tests, as when TestMain drops the flags in os.Args\n" + why; s.passed || s.said.mute.fail(s) {
 			v.verdict = labmesh.TestPassed
 		}
 	case s.clean:
