@@ -44,6 +44,9 @@ type Result struct {
 
 	Properties []Property
 
+	// AfterSkip says that a test of Node has failed after it had skipped itself. By the version, Node fails for that or does not.
+	AfterSkip bool
+
 	printed string // the end of the message, where that is what the test printed
 }
 
@@ -269,6 +272,7 @@ func (p *parser) judge(t xml.StartElement) {
 			return
 		}
 		p.open.Message = "" // why it was to be skipped is not why it failed
+		p.open.AfterSkip = kind == "testCodeFailure"
 	}
 	v := map[string]labmesh.TestVerdict{"failure": labmesh.TestFailed, "error": labmesh.TestError, "skipped": labmesh.TestSkipped}[t.Name.Local]
 	switch head := attr(t, "message"); {

@@ -36,6 +36,8 @@ func TestCommandWithJUnit(t *testing.T) {
 		"a report cut off":             {`echo "<testsuite><testcase name='ok' file='a.x'/><testcase" >$1`, "a.x b.x", "a.x::ok passed\nb.x:: error\n", "cut off or damaged after 1 test cases", false},
 		"a bad end without a bad case": {`echo "<testsuite><testcase name='ok'/></testsuite>" >$1; exit 7`, "a.x", "a.x::ok passed\na.x::sh error\n", "exit code 7, but its report has no bad test case", false},
 		"names that repeat":            {`echo "<testsuite><testcase name='adds'/><testcase name='adds'><failure message='5, not 4'/></testcase><testcase name='adds'/><testcase name='adds[2]'/></testsuite>" >$1`, "a.x", "a.x::adds passed\na.x::adds[2] failed\na.x::adds[3] passed\na.x::adds[2][2] passed\n", "", false},
+		"a failure that Node passes over": {`echo "<testsuite><testcase name='a'><skipped/><failure type='testCodeFailure' message='it goes on'/></testcase></testsuite>" >$1`,
+			"a.x", "a.x::a skipped\n", "it goes on", true},
 		"a file that Node could not run": {`printf '✔ one (1ms)\nnode:1\n\nError: no module x\n    at y\n✖ %s (2ms)\n' "$PWD/$2"; echo "<testsuites><testcase name='$PWD/$2' classname='test'><failure message='test failed'/></testcase></testsuites>" >$1; exit 1`,
 			"a.x b.x", "a.x:: failed\n", "Error: no module x\nnode:1", false},
 		"a directory of reports": {`mkdir $1; echo "<testsuite><testcase classname='A' name='x'/></testsuite>" >$1/TEST-A.xml; echo "<testsuite><testcase classname='B' name='y'><failure message='2, not 3'/></testcase></testsuite>" >$1/TEST-B.xml; exit 1`,

@@ -33,6 +33,7 @@ type commandRun struct {
 	from    [2]int64           // where its output begins in the log, of stdout and stderr
 	late    string             // why it was ended, "" where it was not
 	cut     bool               // it was stopped from here: a failure in its report may be of that
+	well    bool               // it has ended with 0
 	bad     int                // verdicts before it
 	names   map[[2]string]int  // how many cases had one, by file and name
 	seconds map[string]float64 // that its cases took, by file
@@ -122,7 +123,7 @@ func (c *commandRun) run(ctx context.Context) (labmesh.Outcome, error) {
 		return c.unfinished(ctx), nil
 	}
 	var printed string
-	if exit.Code != 0 {
+	if c.well = exit.Code == 0 && exit.Signal == 0 && !exit.Stopped; exit.Code != 0 {
 		printed = c.printedSince(output.Stdout, c.from[0], printedMax)
 	}
 	seen, err := c.readReport(printed)
@@ -202,7 +203,7 @@ func (c *commandRun) readReport(printed string) (seen map[string]bool, err error
 			v.message = cmp.Or(c.bunSays(t.Name), v.message)
 		case v.verdict.Bad() && len(c.files) == 1 && strings.HasPrefix(v.message, perlEnded):
 			v.message = strings.TrimSpace(c.perlDied() + "\n" + v.message)
-		case v.verdict.Bad() && v.name == "":
+		case v.verdict.Bad() && v.name == "" && strings.HasPrefix(v.message, nodeFileFailed):
 			v.message = strings.TrimSpace(c.fileSays(t.Name) + "\n" + v.message)
 		}
 		v.name = c.numbered(v.file, v.name)
@@ -213,9 +214,13 @@ func (c *commandRun) readReport(printed string) (seen map[string]bool, err error
 			c.record(v)
 		}
 	}
-	node := readNode(printed)
+	node, late := readNode(printed), c.lateErrors(printed)
 	err = readReports(kept, func(t junit.Result) {
+		if t.AfterSkip && c.well {
+			t.Verdict, t.Message = labmesh.TestSkipped, "it has failed after t.skip(), which Node passes over: "+t.Message
+		}
 		if t.Verdict.Bad() {
+			late = slices.DeleteFunc(late, func(l junit.Result) bool { return l.Name == c.dir.fromRoot(t.Name) })
 			if cause := node.take(t); cause != "" {
 				t.Message = cause + "\n" + nodeCancelled
 			}
@@ -223,7 +228,7 @@ func (c *commandRun) readReport(printed string) (seen map[string]bool, err error
 		take(t)
 	})
 	if err == nil {
-		for _, t := range append(node.unreported(), denoFailures(printed)...) {
+		for _, t := range slices.Concat(node.unreported(), late, denoFailures(printed)) {
 			take(t)
 		}
 	}

@@ -45,9 +45,27 @@ func (c *commandRun) fileSays(name string) string {
 	return ""
 }
 
+// nodeLate is how Node says that something was thrown after its test had ended, with the place of the test where that is known.
+var nodeLate = regexp.MustCompile(`(?m)^\s*ℹ ((?:Error|Warning): (?:.* at (.+):\d+:\d+ |.*)generated asynchronous activity after the test ended.*)$`)
+
+// lateErrors has a failure for each file of which Node says so. Its report has one only where no test of the file has failed.
+func (c *commandRun) lateErrors(printed string) (all []junit.Result) {
+	if !strings.Contains(printed, "asynchronous activity") { // the expression is much slower
+		return nil
+	}
+	for _, m := range nodeLate.FindAllStringSubmatch(junit.Text(printed).Plain(), -1) {
+		file := c.fileOf(junit.Result{File: m[2], Suite: c.name})
+		if !slices.ContainsFunc(all, func(t junit.Result) bool { return t.File == file }) {
+			all = append(all, junit.Result{File: file, Class: "test", Name: file, Verdict: labmesh.TestFailed, Message: m[1]})
+		}
+	}
+	return all
+}
+
 const (
-	nodeFailing   = "✖ failing tests:"                                        // begins the list that ends the output
-	nodeCancelled = "test did not finish before its parent and was cancelled" // all that Node says of a test in a group that failed
+	nodeFileFailed = "test failed"                                             // all that the report says of a file whose program has failed
+	nodeFailing    = "✖ failing tests:"                                        // begins the list that ends the output
+	nodeCancelled  = "test did not finish before its parent and was cancelled" // all that Node says of a test in a group that failed
 )
 
 var (
