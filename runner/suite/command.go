@@ -33,6 +33,7 @@ type commandRun struct {
 	from    [2]int64           // where its output begins in the log, of stdout and stderr
 	late    string             // why it was ended, "" where it was not
 	cut     bool               // it was stopped from here: a failure in its report may be of that
+	outside bool               // its report has what failed outside of tests
 	well    bool               // it has ended with 0
 	bad     int                // verdicts before it
 	names   map[[2]string]int  // how many cases had one, by file and name
@@ -220,6 +221,7 @@ func (c *commandRun) readReport(printed string) (seen map[string]bool, err error
 			t.Verdict, t.Message = labmesh.TestSkipped, "it has failed after t.skip(), which Node passes over: "+t.Message
 		}
 		if t.Verdict.Bad() {
+			c.outside = c.outside || t.Suite == vitestUnhandled
 			late = slices.DeleteFunc(late, func(l junit.Result) bool { return l.Name == c.dir.fromRoot(t.Name) })
 			if cause := node.take(t); cause != "" {
 				t.Message = cause + "\n" + nodeCancelled
@@ -321,7 +323,7 @@ func (c *commandRun) judge(exit process.Exit, seen map[string]bool, err error) {
 		v.message = fmt.Sprintf("%s ended with %s, but its report has no bad test case%s", c.called(), how, c.saidLast())
 	case slices.Contains(crashCodes, exit.Code) && exit.Code != (c.badCases()-c.bad)%256: // Mocha ends with the number of its failures
 		v.verdict, v.message = labmesh.TestCrashed, fmt.Sprintf("%s ended with %s, as after a crash%s", c.called(), how, c.saidLast())
-	case exit.Code != 0:
+	case exit.Code != 0 && !c.outside:
 		if what := failedOutside(c.plainEnd(outsideWithin)); what != "" { // the bad cases may be flaky, or in quarantine
 			c.blame(verdict{verdict: labmesh.TestError, message: what + c.saidLast()}, seen)
 		}

@@ -27,8 +27,8 @@ func (c *commandRun) saidLast() string { return junit.LastWords + "\n" + c.lastW
 var complaint = regexp.MustCompile(`(?:Test suite failed to run|Error in .*\) :|.*(?:Error|Exception|\berror|\bERROR)(?: ?\[\w+\]|\])?:)\s+.+` +
 	`|.*coverage\b.*(?:below the expected minimum|threshold .*not met).*|No test(?:s| files) found.*`)
 
-// quotesSource is the line in which RSpec shows what has raised an error.
-var quotesSource = regexp.MustCompile(`Failure/Error:.*`)
+// quotesSource is a line in which RSpec or Bun shows what has raised an error.
+var quotesSource = regexp.MustCompile(`(?m)Failure/Error:.*|^ *\d+ \| .*`)
 
 // plainEnd is the end of both streams of this run, without colours.
 func (c *commandRun) plainEnd(most int64) string {
@@ -43,10 +43,13 @@ func firstComplaint(said string) string {
 	return clip(strings.Join(strings.Fields(found), " "), most)
 }
 
-// outsideTests is how RSpec, Vitest, Jasmine, Jest, Playwright and GoogleTest say that something has failed which is no test.
-// Their reports lack it.
+// outsideTests is how RSpec, Vitest, Jasmine, Jest, Playwright, Bun and GoogleTest say that something has failed which is no test.
+// Their reports lack it, but for that of Vitest 5, which has it in the suite vitestUnhandled.
 var outsideTests = regexp.MustCompile(`(?m)^ *(An error occurred in an .after\(:\w+\). hook|Vitest caught \d+ unhandled error|Suite error: |` +
+	`# Unhandled error between tests|` +
 	`\w*Error: Jest: Got error running globalTeardown|\d+ errors? (was|were) not a part of any test|\[  FAILED  \] \S+: SetUpTestSuite or).*`)
+
+const vitestUnhandled = "vitest unhandled errors"
 
 // failedOutside says what has failed by an output besides tests, with the reason first; "" where nothing reads so.
 func failedOutside(said string) string {
