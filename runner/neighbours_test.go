@@ -1,6 +1,7 @@
 package runner_test
 
 import (
+	osexec "os/exec"
 	"strings"
 	"testing"
 
@@ -69,6 +70,42 @@ func TestAPluginMayFailASessionBesideAFailedTest(t *testing.T) {
 				t.Errorf("%+v\n%+v", got.outcome, got.cases)
 			}
 		})
+	}
+}
+
+func TestALimitOfASessionCountsBesideAFailedTest(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const known, fine = "def test_known(request): assert 0\n", "def test_fine(request): pass\n"
+	const stops = "request.session.shouldfail = 'too slow'; "
+	for name, c := range map[string]struct{ source, arg, says string }{
+		"a plugin stops it":      {known + strings.Replace(fine, "pass", stops, 1), "-q", "session.shouldfail: too slow"},
+		"for the failure":        {fine + strings.Replace(known, "assert", stops+"assert", 1), "-q", ""},
+		"pytest does":            {fine + known, "--maxfail=1", ""},
+		"too many warnings":      {"import warnings\nwarnings.warn('old')\n" + known + fine, "--max-warnings=0", "--max-warnings: 1 > 0"},
+		"as many as it may have": {"import warnings\nwarnings.warn('old')\n" + known + fine, "--max-warnings=1", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if strings.Contains(c.arg, "warnings") && osexec.CommandContext(t.Context(), pythonWithPytest(), "-c", "import pytest; pytest.ExitCode.MAX_WARNINGS_ERROR").Run() != nil {
+				t.Skip("this pytest has no --max-warnings")
+			}
+			got := runChunk(t, map[string]string{"test_a.py": c.source},
+				suite.Config{Framework: suite.Pytest, Args: []string{c.arg}, Cases: []string{"test_a.py::test_known", "test_a.py::test_fine"}, Quarantine: ids("test_a.py::test_known")})
+			if got.outcome.OK != (c.says == "") || !strings.Contains(junit.Reason(got.cases["pytest::"].Message), c.says) {
+				t.Errorf("%+v\n%+v", got.outcome, got.cases)
+			}
+		})
+	}
+}
+
+func TestAHookThatFailsASessionAtItsEndIsTheReason(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	got := runChunk(t, map[string]string{"test_a.py": "def test_a(): pass", "conftest.py": "import pytest\ndef pytest_sessionfinish(): pytest.fail('a leak')"},
+		suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_a")})
+	if reason := junit.Reason(got.cases["pytest::"].Message); !strings.HasSuffix(reason, "Failed: a leak") {
+		t.Errorf("%q", reason)
 	}
 }
 

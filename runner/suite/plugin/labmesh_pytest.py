@@ -99,8 +99,8 @@ class Plugin:
     def pytest_sessionfinish(self, session):
         """The summary is to have what plugins add. Pytest's own part of it was printed: each failure as it came."""
         self.events.write("ahead", ahead=[])  # what is left is to tear down, as after --maxfail
-        why = session.shouldfail or session.shouldstop
-        if isinstance(why, str):
+        why = self.status.ends(session)
+        if why:
             self.events.write("stopped", text=first_line(why))
         terminal = self.config.pluginmanager.get_plugin("terminalreporter")
         if terminal is not None:
@@ -268,7 +268,7 @@ class Plugin:
         name = run.get("of", run["id"])
         self.times[name] += 1
         self.fixtures.test_ended(name, verdict, text)
-        self.status.passed = self.status.passed or verdict == "passed"
+        self.status.test_ended(verdict)
         self.events.write("end", **run, verdict=verdict, seconds=round(self.watch.own, 6), text=self.helpers.clip(self.helpers.with_root(text)), **properties(reports))
         reports[:], self.watch.own = [], 0
         if self.plan.get("fail_fast") and verdict in ("failed", "error") and name not in self.plan.get("quarantine", ()):
@@ -700,7 +700,7 @@ def main():
                    Listing(), Shortcuts(), Restarts(own, typed.args)]
         try:
             code = int(pytest.main(args, plugins=plugins))
-        except Exception as e:  # as for a file that is found open at the end, under -W error: its traceback is too long to be kept
+        except BaseException as e:  # as by pytest.fail in a hook, or for a file that is left open under -W error: its traceback is too long to be kept
             why = "%s: %s" % (type(e).__name__, first_line(str(e)))
             if not plugin.status.misses_passes(e):
                 events.write("stopped", text=why)

@@ -6,15 +6,39 @@ if TYPE_CHECKING:
     from pytest import Session
 
 
+def too_many_warnings(session: "Session") -> str:
+    """Pytest itself looks at --max-warnings only where no test has failed."""
+    terminal = session.config.pluginmanager.get_plugin("terminalreporter")
+    if terminal is None or not hasattr(terminal, "_get_max_warnings"):
+        return ""
+    count, most = len(terminal.stats.get("warnings", ())), terminal._get_max_warnings()
+    return "--max-warnings: %d > %d" % (count, most) if most is not None and count > most else ""
+
+
 class Status:
     """Stands for exitstatus in the class of a session, and sees who sets it. It has no __get__: the value stays in the session."""
 
     def __init__(self) -> None:
-        self.set_by = ""  # the function that has failed the session for a reason of its own
+        self.set_by = ""  # what has failed the session for a reason of its own
         self.passed = False  # whether a test has
+        self.last_failed = False  # whether the last one has: a plugin may stop the session for that
         self.of_part: int | None = None  # the exit code by its tests, once it has run a part of the suite
 
-    def misses_passes(self, e: Exception) -> bool:
+    def test_ended(self, verdict: str) -> None:
+        self.passed, self.last_failed = self.passed or verdict == "passed", verdict in ("failed", "error")
+
+    def ends(self, session: "Session") -> str:
+        """Notes what fails a session whatever its tests did, and returns why it has stopped, in pytest's words."""
+        why = session.shouldfail or session.shouldstop
+        why = why if isinstance(why, str) else ""
+        if session.shouldfail and not self.last_failed and not why.startswith("stopping after "):  # that is --maxfail
+            self.set_by = "session.shouldfail" + (why and ": " + why)
+        excess = too_many_warnings(session)
+        if excess:
+            self.set_by = excess
+        return why or excess
+
+    def misses_passes(self, e: BaseException) -> bool:
         """Whether an error at the end comes from summing up too few tests, as stats["passed"] or a rate of them does."""
         empty = type(e).__name__ == "StatisticsError" or isinstance(e, ValueError) and str(e).endswith(("an empty sequence", "argument is empty"))
         return self.of_part is not None and not self.passed and (empty or isinstance(e, (ZeroDivisionError, KeyError, IndexError)))
