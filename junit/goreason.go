@@ -2,6 +2,7 @@ package junit
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -9,7 +10,7 @@ var (
 	goSays     = regexp.MustCompile(`\A\s*([\pL\pN_./-]+\.go:\d+:(?:\d+:)?)`)
 	goCycle    = regexp.MustCompile(`(?m)\A(package \S+)\n(?:\s+imports .*\n)*?\s+imports .*: (import cycle not allowed.*)$`)
 	goCompares = regexp.MustCompile(`\A\s*(?i:got|have|want|actual|expected)\b`)
-	example    = regexp.MustCompile(`(?s)\A--- FAIL: Example\S* \(\S+\)\ngot:\n(.*?)\nwant:\n?(.*)`)
+	example    = regexp.MustCompile(`(?s)\A--- FAIL: Example\S* \(\S+\)\ngot:\n(.*?)\nwant( \(unordered\))?:\n?(.*)`)
 	race       = regexp.MustCompile(`\nWARNING: DATA RACE\n.*\n(?:  (?:runtime|internal|sync)\b.*\n.*\n)*.*\n +(\S+)`)
 )
 
@@ -53,7 +54,10 @@ func ofGo(text string) string {
 		return m[1] + ": data race"
 	}
 	if m := example.FindStringSubmatch(text); m != nil {
-		return difference(m[1], m[2])
+		if m[2] != "" {
+			return difference(sortedLines(m[1]), sortedLines(m[3]))
+		}
+		return difference(m[1], m[3])
 	}
 	if m := goCycle.FindStringSubmatch(text); m != nil {
 		return m[1] + ": " + m[2]
@@ -102,4 +106,8 @@ func labelled(text, label string) string {
 		end += len(line)
 	}
 	return inLine(text[:end])
+}
+
+func sortedLines(text string) string {
+	return strings.Join(slices.Sorted(strings.SplitSeq(strings.TrimSpace(text), "\n")), "\n")
 }

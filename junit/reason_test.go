@@ -20,6 +20,7 @@ func TestTheReasonIsTheLineThatSaysWhatWasWrong(t *testing.T) {
 		"# m/b\npackage m/b\n\timports m/c from b.go\n\timports m/b from c.go: import cycle not allowed\n":         "package m/b: import cycle not allowed",
 		"a.cc:3\nValue of: ok\n  Actual: false":                                                                    "a.cc:3: Value of: ok Actual: false",
 		"a_test.go:9: \n    got 1\n--- FAIL: TestA (0.00s)":                                                        "a_test.go:9: got 1",
+		"--- FAIL: ExampleA (0.00s)\ngot:\nb\na\n\nwant (unordered):\na\nc\n":                                      `got "b", want "c"`,
 		"--- FAIL: ExampleA (0.00s)\ngot:\na\nb\nwant:\na\nc":                                                      `got "b", want "c"`,
 		"004     >>> 1+1\nExpected:\n    3\nGot nothing\n\na.py:4: DocTestFailure":                                 `got "", want "3"`,
 		"===\nWARNING: DATA RACE\nWrite at 0x1:\n  runtime.mapassign()\n    map.go:1 +0\n  m.F()\n    a.go:5 +0x3": "a.go:5: data race",

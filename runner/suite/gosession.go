@@ -166,7 +166,9 @@ func (s *goSession) ofTest(t *goTest, top string, e goEvent) {
 	case "attr":
 		t.attribute(e)
 	case "pass", "fail", "skip":
-		s.end(t, top, e)
+		if e.Action != "fail" || !t.examplePanics(e.Test) {
+			s.end(t, top, e)
+		}
 	}
 }
 

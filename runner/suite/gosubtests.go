@@ -123,6 +123,11 @@ func (t *goTest) text() string {
 	return all.String()
 }
 
+// examplePanics reports whether a failure is that of an example with nothing but its head. Go prints the panic after its end.
+func (t *goTest) examplePanics(name string) bool {
+	return goNamed(name, "Example") && strings.Count(t.text(), "\n") == 1
+}
+
 // withoutStaged leaves out failures that a test which did not fail has within it: Go fails the test around a subtest that fails.
 // They are of tests that it ran on purpose, as libraries do that test how they report failures.
 func withoutStaged(subs []verdict, top verdict) []verdict {
