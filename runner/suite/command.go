@@ -221,7 +221,7 @@ func (c *commandRun) readReport(printed string) (seen map[string]bool, err error
 			t.Verdict, t.Message = labmesh.TestSkipped, "it has failed after t.skip(), which Node passes over: "+t.Message
 		}
 		if t.Verdict.Bad() {
-			c.outside = c.outside || t.Suite == vitestUnhandled
+			c.outside = c.outside || standsForOutside(t)
 			late = slices.DeleteFunc(late, func(l junit.Result) bool { return l.Name == c.dir.fromRoot(t.Name) })
 			if cause := node.take(t); cause != "" {
 				t.Message = cause + "\n" + nodeCancelled

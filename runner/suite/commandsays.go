@@ -43,13 +43,16 @@ func firstComplaint(said string) string {
 	return clip(strings.Join(strings.Fields(found), " "), most)
 }
 
-// outsideTests is how RSpec, Vitest, Jasmine, Jest, Playwright, Bun and GoogleTest say that something has failed which is no test.
-// Their reports lack it, but for that of Vitest 5, which has it in the suite vitestUnhandled.
+// outsideTests is how RSpec, Vitest, Jasmine, Jest, Playwright, Bun, behave and GoogleTest say that something has failed which is no test.
+// Most of their reports lack it.
 var outsideTests = regexp.MustCompile(`(?m)^ *(An error occurred in an .after\(:\w+\). hook|Vitest caught \d+ unhandled error|Suite error: |` +
-	`# Unhandled error between tests|` +
+	`# Unhandled error between tests|HOOK-ERROR in after_(all|feature): |CLEANUP-ERROR in |` +
 	`\w*Error: Jest: Got error running globalTeardown|\d+ errors? (was|were) not a part of any test|\[  FAILED  \] \S+: SetUpTestSuite or).*`)
 
-const vitestUnhandled = "vitest unhandled errors"
+// standsForOutside reports whether a bad case is such a failure, as Vitest 5 and newer GoogleTest report it.
+func standsForOutside(t junit.Result) bool {
+	return t.Suite == "vitest unhandled errors" || t.Name == "" && t.Class == ""
+}
 
 // failedOutside says what has failed by an output besides tests, with the reason first; "" where nothing reads so.
 func failedOutside(said string) string {
@@ -58,7 +61,7 @@ func failedOutside(said string) string {
 		return ""
 	}
 	line := strings.TrimSpace(said[at[0]:at[1]])
-	if reason := firstComplaint(said[at[1]:]); reason != "" && !strings.Contains(line, "reason: ") {
+	if reason := firstComplaint(said[at[1]:]); reason != "" && !strings.Contains(line, "reason: ") && !strings.Contains(line, "-ERROR in ") {
 		return reason + "\n" + line
 	}
 	return line
