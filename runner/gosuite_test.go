@@ -216,7 +216,7 @@ func TestN(t *testing.T)    { print(string(make([]byte, 1020))); t.Run("sub", fu
 func TestAnExampleThatPanicsSaysWhy(t *testing.T) {
 	t.Parallel()
 	needProgram(t, "go")
-	got := runChunk(t, map[string]string{"go.mod": goTree["go.mod"], "a_test.go": "package a\nfunc Example_a() { panic(\"boom\")\n// Output:\n}\nfunc Example_b() {\n// Output:\n}\n"},
+	got := runChunk(t, map[string]string{"go.mod": goTree["go.mod"], "a_test.go": "package a\nfunc Example_a() { println(1); panic(\"boom\")\n// Output:\n}\nfunc Example_b() {\n// Output:\n}\n"},
 		suite.Config{Framework: suite.Go, Cases: []string{".::Example_a", ".::Example_b"}})
 	got.want(t, ".::Example_a", labmesh.TestCrashed, "panic: boom")
 	got.want(t, ".::Example_b", labmesh.TestPassed, "")

@@ -110,6 +110,7 @@ func TestProgramsThatNeedOnePortTakeTurns(t *testing.T) {
 		"go said so before":              {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", strings.Replace(bindsInGo, "before = true", "before = bind() != nil", 1) + "}", inGo + "passed\n"},
 		"go fails alone too":             {suite.Config{Framework: suite.Go, Cases: ids(".::Test1")}, "a_test.go", bindsInGo + "}\nfunc TestMain(m *testing.M) { m.Run(); log.Fatal(`address in use`) }", ".::Test1 passed\n.:: error\n"},
 		"go dies side by side":           {suite.Config{Framework: suite.Go, Args: ids("-parallel=2"), Cases: ids(".::TestA .::TestB")}, "a_test.go", sideBySide, ".::TestA passed\n.::TestB passed\n.:: error\n"},
+		"go, with a package that fell":   {suite.Config{Framework: suite.Go, Cases: append(ids("./a::TestA ./b::TestA"), goCases...)}, "a_test.go", bindsInGo + `if l, _ := net.Listen("tcp", "127.0.0.1:PORT"); l == nil { log.Fatal("fatal error: runtime: out of memory") } }`, "./a::TestA passed\n" + strings.Replace(inGo, ".::Test3/a", "./b::TestA error\n.::Test3/a", 1) + "passed\n"},
 		"go has it itself":               {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + "if l := bind(); bind() == nil { t.Error(l) } }", inGo + "failed\n"},
 		"a command that skips":           {suite.Config{Framework: suite.Command, Command: ids("{file} {junit}"), Files: ids("a.sh")}, "a.sh", strings.Replace(command, " && ", " 2>/dev/null && ", 1) + ` || echo '<testsuite><testcase name="a"><skipped message="could not start it"/></testcase></testsuite>' >$1`, "a.sh::a passed\n"},
 		"a command":                      {suite.Config{Framework: suite.Command, Command: ids("{file} {junit}"), Files: ids("a.sh")}, "a.sh", command, "a.sh::a passed\n"},
@@ -126,6 +127,8 @@ func TestProgramsThatNeedOnePortTakeTurns(t *testing.T) {
 			holder := other.attempt(t, map[string]string{"holds": fill(holdsPort)}, suite.Config{Suite: c.conf.Suite, Framework: suite.Command, Command: ids("{file} {junit}"), Files: ids("holds")})
 			files := map[string]string{"go.mod": goTree["go.mod"], "test_a.py": fill(bindsInPython)}
 			files[c.file] = fill(c.text)
+			files["a/a_test.go"] = "package a\nimport \"testing\"\nfunc TestA(*testing.T) {}\n"
+			files["b/a_test.go"] = files["a/a_test.go"] + "func init() { panic(1) }\n"
 			a := b.attempt(t, files, c.conf)
 			if name == "another suite" {
 				c.conf.Suite = rand.Text()

@@ -28,6 +28,7 @@ type goChunk struct {
 	log     goLog
 	sources goSources
 	alone   map[string]bool // tests that ran with others when their program died: the next run of each is by itself
+	unbegun map[string]bool // packages whose tests have bad verdicts, though none was seen to begin
 
 	place      string    // the path by which Go knows the work directory
 	placed     time.Time // since when; no test had changed it then
@@ -37,7 +38,7 @@ type goChunk struct {
 }
 
 func newGoChunk(c *chunk) *goChunk {
-	return &goChunk{chunk: c, flags: splitArgs(c.conf.Args), log: goLog{out: c.a.Output, skip: c.a.Output.Size(output.Stdout)}, alone: map[string]bool{}, sources: goSources{}}
+	return &goChunk{chunk: c, flags: splitArgs(c.conf.Args), log: goLog{out: c.a.Output, skip: c.a.Output.Size(output.Stdout)}, alone: map[string]bool{}, unbegun: map[string]bool{}, sources: goSources{}}
 }
 
 func (c *goChunk) run(ctx context.Context) (o labmesh.Outcome, err error) {

@@ -255,6 +255,7 @@ func (s *goSession) say(v verdict) {
 	}
 	if s.ended++; v.verdict.Bad() {
 		s.bad++
+		s.c.unbegun[s.dirOf] = len(s.order) == 0
 	}
 	if v.verdict == labmesh.TestCrashed || v.verdict == labmesh.TestTimeout {
 		s.c.crashes = slices.DeleteFunc(s.c.crashes, func(c goCrash) bool { return slices.Contains(c.suspects, v.id) })
@@ -287,6 +288,9 @@ func (s *goSession) conclude(exit process.Exit, err error) (alone []string) {
 		return nil
 	case len(under) > 1:
 		return s.crashedTogether(under, exit, err)
+	}
+	if len(s.order) == 0 && s.ended == len(s.want) && s.c.unbegun[s.dirOf] {
+		return nil // it has run again with a package that needed a turn, and that is no news
 	}
 	s.release()
 	why := output.NewRedactor(s.c.a.Secrets).String(s.c.explained(s.said.why())) // before a line is taken from it

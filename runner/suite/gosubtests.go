@@ -123,9 +123,9 @@ func (t *goTest) text() string {
 	return all.String()
 }
 
-// examplePanics reports whether a failure is that of an example with nothing but its head. Go prints the panic after its end.
+// examplePanics reports whether a failure is that of an example that says nothing of its output. Go prints the panic after its end.
 func (t *goTest) examplePanics(name string) bool {
-	return goNamed(name, "Example") && strings.Count(t.text(), "\n") == 1
+	return goNamed(name, "Example") && failLine.MatchString(t.text())
 }
 
 // withoutStaged leaves out failures that a test which did not fail has within it: Go fails the test around a subtest that fails.
