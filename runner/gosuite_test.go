@@ -213,6 +213,21 @@ func TestN(t *testing.T)    { print(string(make([]byte, 1020))); t.Run("sub", fu
 	}
 }
 
+func TestASubtestThatPanicsSaysWhy(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	got := runChunk(t, map[string]string{"go.mod": goTree["go.mod"], "a_test.go": `package a
+import "testing"
+func TestA(t *testing.T) { t.Run("bad", (*testing.T).Fail); t.Run("g", func(t *testing.T) { t.Run("s", func(*testing.T) { panic("boom") }) }) }
+func TestB(t *testing.T) { t.Run("bad", (*testing.T).Fail); panic("boom") }
+`}, suite.Config{Framework: suite.Go, Cases: ids(".::TestA .::TestB")})
+	for name, want := range map[string]bool{"TestA": true, "TestA/g/s": true, "TestA/g": false, "TestA/bad": false, "TestB": true, "TestB/bad": false} {
+		if c := got.cases[".::"+name]; !c.Verdict.Bad() || strings.Contains(c.Message, "panic: boom") != want {
+			t.Errorf("%s: %+v", name, c)
+		}
+	}
+}
+
 func TestAnExampleThatPanicsSaysWhy(t *testing.T) {
 	t.Parallel()
 	needProgram(t, "go")

@@ -183,7 +183,11 @@ func (s *goSession) end(t *goTest, top string, e goEvent) {
 	}
 	if e.Action == "fail" && t.panics && e.Test == top {
 		s.panic, v.verdict = s.panic || s.want.of(top) != "", labmesh.TestCrashed
-		v.message = fmt.Sprintf("crashed while running %s: %s\n%s", top, goEnding(process.Exit{}, nil, v.message), v.message)
+		why := goEnding(process.Exit{}, nil, v.message)
+		if sub := t.panicked(top); sub != nil && !strings.Contains(v.message, "created by testing.(*T).Run in goroutine 1\n") { // that is the test itself
+			sub.message = why + "\n" + sub.message
+		}
+		v.message = fmt.Sprintf("crashed while running %s: %s\n%s", top, why, v.message)
 	}
 	v.properties = t.attributes[e.Test]
 	delete(t.texts, e.Test)

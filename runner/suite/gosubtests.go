@@ -123,6 +123,18 @@ func (t *goTest) text() string {
 	return all.String()
 }
 
+// panicked is the subtest that a panic of the test seems to come from, where that has said nothing; else nil. Go ends it
+// and then those around it, and prints the panic after the last.
+func (t *goTest) panicked(top string) (sub *verdict) {
+	for i := len(t.subs) - 1; i >= 0 && t.subs[i].verdict.Bad() && strings.HasPrefix(t.subs[i].name, top+"/"); i-- {
+		sub, top = &t.subs[i], t.subs[i].name
+	}
+	if sub == nil || strings.Contains(sub.message, "\n") {
+		return nil
+	}
+	return sub
+}
+
 // examplePanics reports whether a failure is that of an example that says nothing of its output. Go prints the panic after its end.
 func (t *goTest) examplePanics(name string) bool {
 	return goNamed(name, "Example") && failLine.MatchString(t.text())
