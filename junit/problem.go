@@ -11,8 +11,10 @@ import (
 var (
 	// idleHead says no more than that something failed, or was skipped.
 	idleHead = regexp.MustCompile(`(?i)^(fail(ed|ure)|(build )?error|skipped|(unexpected )?exception|none|\d+ assertion\(s\) failed\.)$`)
-	// howItEnded is the head that CTest gives a test whose program did not end by itself.
-	howItEnded = regexp.MustCompile(`(?i)^(timeout|segfault|illegal|numerical|subprocess \w+)$`)
+	// howItEnded is the head that CTest or nextest gives a test whose program did not end as a test does.
+	howItEnded = regexp.MustCompile(`(?i)^(timeout|segfault|illegal|numerical|subprocess \w+|process aborted with .*|test failure with exit code \d+)$`)
+	// notStarted is the head that CTest gives a test which it could not start. What that lacks is in place of its output.
+	notStarted = regexp.MustCompile(`^(Unable to find executable|Required Files Missing|Failed to change working directory|Invalid Test Properties)$`)
 
 	nodeCause = regexp.MustCompile(`(?s)\A\[?Error \[ERR_TEST_FAILURE\]: .*?\n  cause: (\w*(?:Error|Exception)\b.*)\n\}\z`)
 	ofNode    = regexp.MustCompile(`\n +at (?:async )?(?:.*\()?(?:node:[^\s)]+|<anonymous>|index \d+)\)?`) // a frame of its own
@@ -67,7 +69,7 @@ func withoutGoEvents(text string) string {
 func (r *Result) Why(hide func(string) string) string {
 	head := strings.TrimSpace(strings.TrimSuffix(r.Message, r.printed))
 	ended := howItEnded.MatchString(head)
-	if r.printed == "" || head != "" && !ended && !idleHead.MatchString(head) {
+	if r.printed == "" || head != "" && !ended && !idleHead.MatchString(head) && !notStarted.MatchString(head) {
 		return ""
 	}
 	output, why := Text(hide(r.printed)).Plain(), ""

@@ -48,6 +48,9 @@ func TestAFailureHasItsReasonWhereverItsToolPutsThat(t *testing.T) {
 		{"JUnit 5", "Multiple Failures (2 failures)\n\ta.AssertionFailedError: expected: <1>", "a.MultipleFailuresError: Multiple Failures (2 failures)", "a.AssertionFailedError: expected: <1>"},
 		{"Jest, an afterAll", "", `{"message":"","stack":"Error: no \"db\"\n    at a.test.js:3:41"}`, `Error: no "db"`},
 		{"PHPUnit, a data provider", `PHPUnit\Framework\Error`, "a\nThe data provider is invalid.", "The data provider is invalid."},
+		{"PHPUnit, with its error", "", "The data provider specified for A::testA is invalid.\nException: no file", "The data provider specified for A::testA is invalid. Exception: no file"},
+		{"PHPUnit, a hook", "", "Exception in A::tearDownAfterClass\nno db\n\nA.php:3", "Exception in A::tearDownAfterClass no db"},
+		{"testthat", "Expected x to equal 3. ('test-a.R:2:36')", "Expected x to equal 3.\nDifferences:\nactual: 2\nexpected: 3", "test-a.R:2: Expected x to equal 3. actual: 2 expected: 3"},
 		{"busted", "", "a.lua:2: Not equal.\nPassed in:\n2\nExpected:\n3\nstack traceback:\n a.lua:2", "a.lua:2: Not equal. Passed in: 2 Expected: 3"},
 	} {
 		if got := junit.Reason(failure(t, c.head, c.text, "").Message); got != c.want {
@@ -72,6 +75,9 @@ func TestWhatATestPrintedHasItsReasonWhereTheReportHasNone(t *testing.T) {
 		{"Failed", "", "starting\nno luck", "no luck"},
 		{"", "", "a.c:3:one:PASS\na.c:9:two:FAIL: Expected 1 Was 2\n\n2 Tests 1 Failures\nFAIL", "a.c:9:two:FAIL: Expected 1 Was 2"},
 		{"Failed", "", "", "Failed"},
+		{"Required Files Missing", "", "Unable to find required file: a.csv", "Unable to find required file: a.csv"},
+		{"process aborted with signal 6", "process aborted with signal 6", "running 1 test\nstack overflow", "process aborted with signal 6: stack overflow"},
+		{"test failure with exit code 3", "", "running 1 test\nno db", "test failure with exit code 3: no db"},
 		{"Timeout", "", "starting\nwaiting for a port", "Timeout: waiting for a port"},
 		{"", "", "[ RUN      ] A.Error\na.cc:5: Failure\nValue of: ok\n  Actual: false\n[  FAILED  ] A.Error (0 ms)", "a.cc:5: Failure Value of: ok Actual: false"},
 		{"", "", "Filters: a\na.cpp:5: FAILED:\n  REQUIRE( a == 3 )\n\n====", "a.cpp:5: FAILED: REQUIRE( a == 3 )"},

@@ -340,7 +340,7 @@ func (p *parser) said(text string) {
 		(p.open.calledBy(first) || first == p.open.Name && strings.HasPrefix(p.head, `PHPUnit\`)) {
 		p.head, text = "", rest // PHPUnit says which test it is, and then why
 	}
-	p.worded = p.worded || text != ""
+	p.worded = p.worded || text != "" && (text != p.head || !howItEnded.MatchString(text))
 	if text = message(p.head, text); p.open.Message != "" && text != "" {
 		p.open.Message += "\n"
 	}

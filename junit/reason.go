@@ -28,6 +28,8 @@ var (
 	catchSays  = regexp.MustCompile(`\A(?:.*\n)?FAILED:\n((?s).*?)\nat (\S+:\d+)`)
 	boostSays  = regexp.MustCompile(`\A(?:ASSERTION FAILURE:\n- file *: (.+)\n- line *: (\d+)\n- message: |UNCAUGHT EXCEPTION:\n(?:.*\n)*?EXCEPTION STACK TRACE: -+\n)(.+)`)
 	miniSays   = regexp.MustCompile(`\AFailure:\n.* \[(\S+:\d+)\]:\n((?s).+)`)
+	rspecSays  = regexp.MustCompile(`\AGot \d+ failures?\b.*\n(?:.*\n)*? *[\d.]+\) Failure/Error:(?: .*\n|\n(?:.+\n)+)((?s).*?)(?:\n *# |\z)`)
+	rSays      = regexp.MustCompile(`\A(.*) \('(.+:\d+):\d+'\)\n.*\nDifferences:\n((?s).+)`)
 	tapSays    = regexp.MustCompile(`\A---\n((?: +\w+:.*\n(?: +.*\n)*?)+?) +(?:at:|stack:|\.\.\.)`)
 	tapPlace   = regexp.MustCompile(`\nat:\n  fileName: (.+)\n  lineNumber: (\d+)`)
 	inNotebook = regexp.MustCompile(`\n-{20,}\n(\w+) +Traceback \(most recent call last\)\n`)
@@ -189,6 +191,12 @@ func ofOthers(text string) string {
 	}
 	if said := miniSays.FindStringSubmatch(text); said != nil {
 		return joined(said[1]+":", inLine(said[2]))
+	}
+	if said := rspecSays.FindStringSubmatch(text); said != nil {
+		return inLine(said[1]) // the first of several
+	}
+	if said := rSays.FindStringSubmatch(text); said != nil {
+		return joined(said[2]+":", said[1], inLine(said[3]))
 	}
 	if said := tapSays.FindStringSubmatch(text); said != nil {
 		return inLine(said[1])
