@@ -62,6 +62,8 @@ func TestCommandWithJUnit(t *testing.T) {
 		"a suite of Jasmine":    {oneFails + `printf 'Error: known\nSuite error: db\n  Message:\n    Error: down\n'; exit 3`, "a.x", "a.x::a failed\na.x::sh error\n", "Error: down\nSuite error: db", false},
 		"the tear-down of Jest": {oneFails + `echo 'Error: Jest: Got error running globalTeardown - d.js, reason: down' >&2; exit 1`, "a.x", "a.x::a failed\na.x::sh error\n", "reason: down", false},
 		"that of Playwright":    {oneFails + `echo '  1 error was not a part of any test, see above for details'; exit 1`, "a.x", "a.x::a failed\na.x::sh error\n", "not a part of any test", false},
+		"with its reason": {oneFails + `printf '    Error: known\nError: down\n  1 error was not a part of any test, see above for details'; exit 1`,
+			"a.x", "a.x::a failed\na.x::sh error\n", "Error: down\n1 error", false},
 		"a suite of GoogleTest alone": {`echo "<testsuite><testcase name='a'/></testsuite>" >$1; echo '[  FAILED  ] Db: SetUpTestSuite or TearDownTestSuite'; exit 1`,
 			"a.x", "a.x::a passed\na.x::sh error\n", "or TearDownTestSuite\nthe command ended", false},
 		"Playwright stopped early": {oneFails + `printf 'Testing stopped early after 1 maximum allowed failures.\n  1 error was not a part of any test\n'; exit 1`, "a.x", "a.x::a failed\n", "known", false},

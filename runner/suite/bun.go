@@ -2,7 +2,6 @@ package suite
 
 import (
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/labmesh/labmesh/junit"
@@ -11,19 +10,12 @@ import (
 // The report of Bun says no more of a failure than its type. The error is on stderr, above the line that says which test failed.
 
 var (
-	onlyAType = regexp.MustCompile(`^\w+Error$`)
 	bunEnded  = regexp.MustCompile(`^(?:\((pass|fail|skip|todo)\)|([✓✗»✎])) (.*?)(?: \[[\d.]+m?s\])?\n?$`)
 	bunRaised = regexp.MustCompile(`(?m)^(?:error|\w*(?:Error|Exception)|E[A-Z]+): `)
 )
 
-// bunFailure is a test that Bun has called failed, by its groups and name, and what it printed of that with the error first.
-type bunFailure struct{ title, text string }
-
-// bunFailures are those of an output, in its order.
-type bunFailures []bunFailure
-
-func readBun(printed string) bunFailures {
-	all := bunFailures{}
+func readBun(printed string) printedFailures {
+	all := printedFailures{}
 	var above strings.Builder
 	for line := range strings.Lines(junit.Text(printed).Plain()) {
 		m := bunEnded.FindStringSubmatch(line)
@@ -33,7 +25,7 @@ func readBun(printed string) bunFailures {
 		case m == nil:
 			above.WriteString(line)
 		case m[1] == "fail" || m[2] == "✗":
-			all = append(all, bunFailure{m[3], errorFirst(above.String())})
+			all = append(all, printedFailure{m[3], errorFirst(above.String())})
 			fallthrough
 		default:
 			above.Reset()
@@ -49,15 +41,4 @@ func errorFirst(text string) string {
 		text = strings.TrimSpace(text[from+at[0]:]) + "\n\n" + text[:from+at[0]]
 	}
 	return strings.TrimSpace(text)
-}
-
-// take is the text of the first failure of a test with this name that has not been taken; "" where there is none.
-func (all *bunFailures) take(name string) string {
-	at := slices.IndexFunc(*all, func(f bunFailure) bool { return f.title == name || strings.HasSuffix(f.title, " > "+name) })
-	if at < 0 {
-		return ""
-	}
-	text := (*all)[at].text
-	*all = slices.Delete(*all, at, at+1)
-	return text
 }

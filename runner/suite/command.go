@@ -25,20 +25,20 @@ const commandLabel = "junit"
 // commandRun is one run of the command of a chunk.
 type commandRun struct {
 	*chunk
-	files   []string
-	report  string
-	place   string             // where it runs; "" for the work directory
-	kept    string             // the name that the report is kept by
-	name    string             // of the program
-	from    [2]int64           // where its output begins in the log, of stdout and stderr
-	late    string             // why it was ended, "" where it was not
-	cut     bool               // it was stopped from here: a failure in its report may be of that
-	outside bool               // its report has what failed outside of tests
-	well    bool               // it has ended with 0
-	bad     int                // verdicts before it
-	names   map[[2]string]int  // how many cases had one, by file and name
-	seconds map[string]float64 // that its cases took, by file
-	bun     bunFailures        // nil until they are needed
+	files    []string
+	report   string
+	place    string             // where it runs; "" for the work directory
+	kept     string             // the name that the report is kept by
+	name     string             // of the program
+	from     [2]int64           // where its output begins in the log, of stdout and stderr
+	late     string             // why it was ended, "" where it was not
+	cut      bool               // it was stopped from here: a failure in its report may be of that
+	outside  bool               // its report has what failed outside of tests
+	well     bool               // it has ended with 0
+	bad      int                // verdicts before it
+	names    map[[2]string]int  // how many cases had one, by file and name
+	seconds  map[string]float64 // that its cases took, by file
+	failures printedFailures    // nil until they are needed
 }
 
 // command runs a chunk of a suite of any program that writes JUnit XML.
@@ -123,11 +123,8 @@ func (c *commandRun) run(ctx context.Context) (labmesh.Outcome, error) {
 	if c.portWasTaken(exit) {
 		return c.unfinished(ctx), nil
 	}
-	var printed string
-	if c.well = exit.Code == 0 && exit.Signal == 0 && !exit.Stopped; exit.Code != 0 {
-		printed = c.printedSince(output.Stdout, c.from[0], printedMax)
-	}
-	seen, err := c.readReport(printed)
+	c.well = exit.Code == 0 && exit.Signal == 0 && !exit.Stopped
+	seen, err := c.readReport(c.printedSince(output.Stdout, c.from[0], printedMax))
 	if c.judge(exit, seen, err); err == nil {
 		c.took(time.Since(began).Seconds())
 	}
@@ -183,7 +180,7 @@ func (c *commandRun) unfinished(ctx context.Context) labmesh.Outcome {
 }
 
 // readReport puts a report among the files to keep, records its test cases and
-// returns the files that they are of. What a run that failed has printed fills the gaps in the reports of Node and Deno.
+// returns the files that they are of. What the run has printed fills the gaps in the reports of Node, Deno and Meson.
 func (c *commandRun) readReport(printed string) (seen map[string]bool, err error) {
 	seen = map[string]bool{}
 	kept := filepath.Join(c.a.Keep(), c.kept)
@@ -201,7 +198,7 @@ func (c *commandRun) readReport(printed string) (seen map[string]bool, err error
 		case v.verdict.Bad() && v.message == "":
 			v.message = c.mentions(t.Name)
 		case v.verdict.Bad() && onlyAType.MatchString(v.message):
-			v.message = cmp.Or(c.bunSays(t.Name), v.message)
+			v.message = cmp.Or(c.printedOf(t.Name), v.message)
 		case v.verdict.Bad() && len(c.files) == 1 && strings.HasPrefix(v.message, perlEnded):
 			v.message = strings.TrimSpace(c.perlDied() + "\n" + v.message)
 		case v.verdict.Bad() && v.name == "" && strings.HasPrefix(v.message, nodeFileFailed):
@@ -215,12 +212,16 @@ func (c *commandRun) readReport(printed string) (seen map[string]bool, err error
 			c.record(v)
 		}
 	}
+	meson := readMeson(printed)
+	if c.well {
+		printed = "" // what reads like a failure there is none
+	}
 	node, late := readNode(printed), c.lateErrors(printed)
 	err = readReports(kept, func(t junit.Result) {
 		if t.AfterSkip && c.well {
 			t.Verdict, t.Message = labmesh.TestSkipped, "it has failed after t.skip(), which Node passes over: "+t.Message
 		}
-		if t.Verdict.Bad() {
+		if meson.take(&t); t.Verdict.Bad() {
 			c.outside = c.outside || standsForOutside(t)
 			late = slices.DeleteFunc(late, func(l junit.Result) bool { return l.Name == c.dir.fromRoot(t.Name) })
 			if cause := node.take(t); cause != "" {
@@ -230,7 +231,7 @@ func (c *commandRun) readReport(printed string) (seen map[string]bool, err error
 		take(t)
 	})
 	if err == nil {
-		for _, t := range slices.Concat(node.unreported(), late, denoFailures(printed)) {
+		for _, t := range slices.Concat(node.unreported(), late, denoFailures(printed), meson.unreported()) {
 			take(t)
 		}
 	}

@@ -5,7 +5,9 @@ import (
 	"context"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/labmesh/labmesh/junit"
 	"github.com/labmesh/labmesh/output"
@@ -22,10 +24,10 @@ func (c *commandRun) lastWords() string {
 // saidLast follows a line that says how this run ended.
 func (c *commandRun) saidLast() string { return junit.LastWords + "\n" + c.lastWords() }
 
-// complaint is a line that says what is wrong, as Jest, interpreters and compilers write it. Those of Ruby and R go on in the next.
+// complaint is a line that says what is wrong, as Jest, interpreters and compilers write it. Those of Ruby, R and CMake go on in the next.
 // Or it says that coverage is too low, or that there are no tests.
 var complaint = regexp.MustCompile(`(?:Test suite failed to run|Error in .*\) :|.*(?:Error|Exception|\berror|\bERROR)(?: ?\[\w+\]|\])?:)\s+.+` +
-	`|.*coverage\b.*(?:below the expected minimum|threshold .*not met).*|No test(?:s| files) found.*`)
+	`|CMake Error at .*\):\s+.+|Parse error in .+|.*coverage\b.*(?:below the expected minimum|threshold .*not met).*|No test(?:s| files) found.*`)
 
 // quotesSource is a line in which RSpec or Bun shows what has raised an error.
 var quotesSource = regexp.MustCompile(`(?m)Failure/Error:.*|^ *\d+ \| .*`)
@@ -49,6 +51,8 @@ var outsideTests = regexp.MustCompile(`(?m)^ *(An error occurred in an .after\(:
 	`# Unhandled error between tests|HOOK-ERROR in after_(all|feature): |CLEANUP-ERROR in |` +
 	`\w*Error: Jest: Got error running globalTeardown|\d+ errors? (was|were) not a part of any test|\[  FAILED  \] \S+: SetUpTestSuite or).*`)
 
+var unindentedError = regexp.MustCompile(`(?m)^\w*Error: .+`)
+
 // standsForOutside reports whether a bad case is such a failure, as Vitest 5 and newer GoogleTest report it.
 func standsForOutside(t junit.Result) bool {
 	return t.Suite == "vitest unhandled errors" || t.Name == "" && t.Class == ""
@@ -61,7 +65,11 @@ func failedOutside(said string) string {
 		return ""
 	}
 	line := strings.TrimSpace(said[at[0]:at[1]])
-	if reason := firstComplaint(said[at[1]:]); reason != "" && !strings.Contains(line, "reason: ") && !strings.Contains(line, "-ERROR in ") {
+	below := said[at[1]:]
+	if strings.HasSuffix(line, "see above for details") { // Playwright indents the errors of tests, and no others
+		below = unindentedError.FindString(said[:at[0]])
+	}
+	if reason := firstComplaint(below); reason != "" && !strings.Contains(line, "reason: ") && !strings.Contains(line, "-ERROR in ") {
 		return reason + "\n" + line
 	}
 	return line
@@ -72,7 +80,7 @@ func (c *commandRun) mentions(test string) string {
 	const most, within = 3, 64 << 10
 	var lines []string
 	for line := range strings.Lines(c.printedSince(output.Stdout, c.from[0], within) + "\n" + c.printedSince(output.Stderr, c.from[1], within)) {
-		if test != "" && strings.Contains(line, test) {
+		if strings.ContainsFunc(test, unicode.IsLetter) && strings.Contains(line, test) { // a number may be of anything
 			lines = append(lines, strings.TrimSpace(line))
 		}
 	}
@@ -96,12 +104,27 @@ func (c *commandRun) perlDied() (why string) {
 // printedMax is how much of an output is searched for the failures that a report lacks.
 const printedMax = 16 << 20
 
-// bunSays is what Bun has printed of the next failure of a test with this name; "" for another program.
-func (c *commandRun) bunSays(test string) string {
-	if c.bun == nil {
-		c.bun = readBun(c.printedSince(output.Stderr, c.from[1], printedMax))
+// onlyAType is all that some reports say of a failure.
+var onlyAType = regexp.MustCompile(`^\w+Error$|^RSpec::\w+::Multiple\w+Error\b`)
+
+// printedFailure is a test that has failed, by its groups and name, and what the command printed of that.
+type printedFailure struct{ title, text string }
+
+// printedFailures are those of an output, in its order.
+type printedFailures []printedFailure
+
+// printedOf is what Bun or RSpec has printed of the next failure of a test with this name; "" for another program.
+func (c *commandRun) printedOf(test string) string {
+	if c.failures == nil {
+		c.failures = append(readBun(c.printedSince(output.Stderr, c.from[1], printedMax)), readRSpec(c.printedSince(output.Stdout, c.from[0], printedMax))...)
 	}
-	return c.bun.take(test)
+	at := slices.IndexFunc(c.failures, func(f printedFailure) bool { return f.title == test || strings.HasSuffix(f.title, " > "+test) })
+	if at < 0 {
+		return ""
+	}
+	text := c.failures[at].text
+	c.failures = slices.Delete(c.failures, at, at+1)
+	return text
 }
 
 // printedSince is the end of what was printed to a stream after an offset.

@@ -14,13 +14,14 @@ import (
 	"github.com/labmesh/labmesh/worker"
 )
 
-// reporter is a machine whose programs print to stderr, leave out/a.png and a report, and fail. UP in that leads from it to the root.
+// reporter is a machine whose programs print, mostly to stderr, leave out/a.png and a report, and fail. UP in that leads from it to the root.
 type reporter struct {
 	Machine
-	printed, cases string
+	stdout, printed, cases string
 }
 
 func (m reporter) Launch(_ context.Context, a worker.Attempt, p worker.Program) (process.Exit, error) {
+	a.Output.Write("stdout", []byte(m.stdout))
 	a.Output.Write("stderr", []byte(m.printed))
 	up, err := filepath.Rel(filepath.Dir(p.Args[0]), a.Work())
 	for file, text := range map[string]string{p.Args[0]: "<testsuite>" + strings.ReplaceAll(m.cases, "UP", up) + "</testsuite>", filepath.Join(a.Work(), "out/a.png"): ""} {
@@ -61,6 +62,52 @@ func TestAReasonThatTheReportLacksIsTakenFromTheOutput(t *testing.T) {
 	}
 }
 
+// The output is that of RSpec 3.12, cut short.
+func TestAnExampleOfRSpecWithSeveralFailuresHasTheFirstAsItsReason(t *testing.T) {
+	t.Parallel()
+	const several = `<testcase name="A a"><failure message="RSpec::Core::MultipleExceptionError"/></testcase>`
+	cases := reported(t, reporter{
+		cases: several + `<testcase name="A a"><failure message="RSpec::Expectations::MultipleExpectationsNotMetError">./a.rb:4</failure></testcase>`,
+		stdout: `Failures:
+
+  1) A a
+     Got 0 failures and 2 other errors:
+
+     1.1) Failure/Error:
+            load(
+              1)
+
+          RuntimeError:
+            first
+          # ./a.rb:3
+
+     1.2) Failure/Error: raise "second"
+
+  2) A a
+     Got 2 failures from failure aggregation block.
+     # ./a.rb:4
+
+     2.1) Failure/Error: expect(a).to be_empty
+            expected "x" to be empty
+          # ./a.rb:5
+
+Finished in 0.1 seconds
+`})
+	if got := junit.Reason(cases[0].Message) + "|" + junit.Reason(cases[1].Message); got != `RuntimeError: first|expected "x" to be empty` {
+		t.Errorf("%q", got)
+	}
+	if !strings.HasSuffix(cases[0].Message, `raise "second"`) {
+		t.Errorf("the other failure is not its end: %q", cases[0].Message)
+	}
+}
+
+func TestANumberIsNotLookedForInTheOutput(t *testing.T) {
+	t.Parallel()
+	if got := reported(t, reporter{printed: "1 of 9 have failed", cases: `<testcase name="1"><failure/></testcase>`})[0].Message; got != "" {
+		t.Errorf("%q", got)
+	}
+}
+
 func TestAttachmentsAreNamedFromTheRoot(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]junit.Text{"UP/out/a.png": "out/a.png", "./out/a.png": "out/a.png", "https://ex.org/a.png": "https://ex.org/a.png"} {
@@ -76,6 +123,8 @@ func TestAFileThatDoesNotLoadHasTheFirstComplaintAsItsReason(t *testing.T) {
 	for printed, want := range map[string]string{
 		"Check a\nTS2322 [ERROR]: not a number\n\nerror: Type checking failed.\n": "TS2322 [ERROR]: not a number",
 		"Check a\nerror: Test failed\nerror: (in promise) Error: top\n":           "error: (in promise) Error: top",
+		"CMake Error at CMakeLists.txt:5 (message):\n  no zlib\n":                 "CMake Error at CMakeLists.txt:5 (message): no zlib",
+		"Parse error in \"a.feature\" (5:2): got 'x'\n":                           "Parse error in \"a.feature\" (5:2): got 'x'",
 		"no luck": "tool ended with exit code 1, but its report has no bad test case",
 	} {
 		if got := junit.Reason(reported(t, reporter{printed: printed})[0].Message); got != want {
