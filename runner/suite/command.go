@@ -332,7 +332,7 @@ func (c *commandRun) judge(exit process.Exit, seen map[string]bool, err error) {
 	default:
 		return
 	}
-	if reason := cmp.Or(firstComplaint(c.plainEnd(reasonWithin)), failedOutside(c.plainEnd(outsideWithin))); reason != "" && v.verdict == labmesh.TestError && exit.Code != 0 {
+	if reason := cmp.Or(failedOutside(c.plainEnd(outsideWithin)), firstComplaint(c.plainEnd(reasonWithin))); reason != "" && v.verdict == labmesh.TestError && exit.Code != 0 {
 		v.message = reason + "\n" + v.message
 	}
 	c.blame(v, seen)

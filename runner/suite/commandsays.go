@@ -24,10 +24,10 @@ func (c *commandRun) lastWords() string {
 // saidLast follows a line that says how this run ended.
 func (c *commandRun) saidLast() string { return junit.LastWords + "\n" + c.lastWords() }
 
-// complaint is a line that says what is wrong, as Jest, interpreters and compilers write it. Those of Ruby, R and CMake go on in the next.
-// Or it says that coverage is too low, or that there are no tests.
+// complaint is a line that says what is wrong, as Jest, interpreters and compilers write it. Those of Ruby, R, CMake and Maven go on
+// in the next. Or it says that coverage is too low, or that there are no tests.
 var complaint = regexp.MustCompile(`(?:Test suite failed to run|Error in .*\) :|.*(?:Error|Exception|\berror|\bERROR)(?: ?\[\w+\]|\])?:)\s+.+` +
-	`|CMake Error at .*\):\s+.+|Parse error in .+|.*coverage\b.*(?:below the expected minimum|threshold .*not met).*|No test(?:s| files) found.*`)
+	`|CMake Error at .*\):\s+.+|Parse error in .+|\S+:\[\d+,\d+\] .+(?:\n.* symbol: .+)?|.*coverage\b.*(?:below the expected minimum|threshold .*not met).*|No test(?:s| files) found.*`)
 
 // quotesSource is a line in which RSpec or Bun shows what has raised an error.
 var quotesSource = regexp.MustCompile(`(?m)Failure/Error:.*|^ *\d+ \| .*`)
@@ -37,17 +37,21 @@ func (c *commandRun) plainEnd(most int64) string {
 	return junit.Text(c.printedSince(output.Stderr, c.from[1], most) + "\n" + c.printedSince(output.Stdout, c.from[0], most)).Plain()
 }
 
+// mavenMark begins each line of a complaint of Maven.
+const mavenMark = "[ERROR] "
+
 // firstComplaint is what an output first complains of, in a line; "" where nothing reads so.
 func firstComplaint(said string) string {
 	const most = 300
 	said = strings.Replace("\n"+said, "\nerror: Test failed\n", "\n", 1) // Deno ends so, whatever was wrong
 	found := cmp.Or(complaint.FindString(quotesSource.ReplaceAllString(said, "")), complaint.FindString(said))
-	return clip(strings.Join(strings.Fields(found), " "), most)
+	return clip(strings.Join(strings.Fields(strings.ReplaceAll(found, mavenMark, "")), " "), most)
 }
 
-// outsideTests is how RSpec, Vitest, Jasmine, Jest, Playwright, Bun, behave and GoogleTest say that something has failed which is no test.
-// Most of their reports lack it.
+// outsideTests is how RSpec, Vitest, Jasmine, Jest, Playwright, Bun, behave, GoogleTest and Maven say that something has failed which is
+// no test. Most of their reports lack it.
 var outsideTests = regexp.MustCompile(`(?m)^ *(An error occurred in an .after\(:\w+\). hook|Vitest caught \d+ unhandled error|Suite error: |` +
+	`\[ERROR\] (The forked VM terminated|Failed to execute goal .*: (There was a timeout|Compilation failure))|` +
 	`# Unhandled error between tests|HOOK-ERROR in after_(all|feature): |CLEANUP-ERROR in |` +
 	`\w*Error: Jest: Got error running globalTeardown|\d+ errors? (was|were) not a part of any test|\[  FAILED  \] \S+: SetUpTestSuite or).*`)
 
@@ -64,7 +68,7 @@ func failedOutside(said string) string {
 	if at == nil || strings.Contains(said, "Testing stopped early after") { // Playwright counts that as such an error
 		return ""
 	}
-	line := strings.TrimSpace(said[at[0]:at[1]])
+	line := strings.TrimPrefix(strings.TrimSpace(said[at[0]:at[1]]), mavenMark)
 	below := said[at[1]:]
 	if strings.HasSuffix(line, "see above for details") { // Playwright indents the errors of tests, and no others
 		below = unindentedError.FindString(said[:at[0]])
