@@ -25,13 +25,16 @@ func (f *testFlags) defaultPaths(a *app, rest []string) (paths, args []string, e
 	if file, _ := pytestConfig(rest); len(paths) == 0 && file == "" && detect.SetsUpPytest(".") {
 		paths, said = []string{"."}, "pytest has no testpaths, so all tests below this directory run"
 	}
+	if orElse(f.framework, string(suiterun.Pytest)) != string(suiterun.Pytest) {
+		paths = nil // other frameworks do not read its configuration
+	}
 	misplaced := len(rest) > 0 && !strings.HasPrefix(rest[0], "-")
 	if named, _ := pathsAmong(rest); len(paths)+len(named) == 0 && !misplaced && detect.IsProject(".") {
 		a.note("labmesh: no path was given, so all tests below this directory run")
 		return []string{"."}, rest, nil
 	}
 	f.framework = orElse(f.framework, string(suiterun.Pytest))
-	if len(paths) == 0 || f.framework != string(suiterun.Pytest) || misplaced {
+	if len(paths) == 0 || misplaced {
 		return nil, nil, usagef("labmesh test: it takes test files before --, e.g. labmesh test tests/test_model.py, or . for all that is here")
 	}
 	if named, others := pathsAmong(rest); len(named) > 0 { // pytest passes over its testpaths then

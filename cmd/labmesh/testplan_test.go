@@ -92,6 +92,15 @@ func TestWithoutAPathAllOfAProjectRuns(t *testing.T) {
 	}
 }
 
+func TestWithoutAPathOtherFrameworksPassOverTheConfigurationOfPytest(t *testing.T) {
+	t.Chdir(tree(t, map[string]string{"pyproject.toml": "[tool.pytest.ini_options]\ntestpaths = ['t']", "t/test_a.py": ""}))
+	for _, framework := range []string{"unittest", "go"} {
+		if got, _, err := (&testFlags{framework: framework}).defaultPaths(&app{err: new(strings.Builder)}, nil); !slices.Equal(got, []string{"."}) {
+			t.Errorf("%s: %q, %v", framework, got, err)
+		}
+	}
+}
+
 func TestWithoutAPathPytestHasItsOwn(t *testing.T) {
 	t.Chdir(tree(t, map[string]string{"pytest.ini": "[pytest]\ntestpaths = t checks.py\naddopts = -vx", "none.ini": "", "t/pytest.ini": "", "t/test_a.py": "", "checks.py": ""}))
 	var said strings.Builder
