@@ -64,6 +64,12 @@ func withoutGoEvents(text string) string {
 	return strings.TrimSpace(text)
 }
 
+var sanitizerSays = regexp.MustCompile(`SUMMARY: (?:Address|Leak|Thread|Memory)Sanitizer: .*`)
+
+// Sanitized is the line in which a sanitizer that fails its program sums up what it found first; "" where an output has none.
+// Its other lines have addresses and the id of a process, which would tell equal faults apart.
+func Sanitized(output string) string { return strings.TrimSpace(sanitizerSays.FindString(output)) }
+
 // Why is the line that says why a case failed whose report has that only in what it printed, as those of CTest and Meson: the first
 // complaint, or else its last words. It is "" where the message begins with the reason. Hide gets the output before any is cut off.
 func (r *Result) Why(hide func(string) string) string {
@@ -79,6 +85,9 @@ func (r *Result) Why(hide func(string) string) string {
 		}
 	} else if len(r.printed) < textMax { // else its end was not read
 		why = inLine(output[strings.LastIndexByte(output, '\n')+1:])
+	}
+	if summary := Sanitized(output); summary != "" && (why == "" || strings.Contains(why, "Sanitizer")) {
+		why = summary
 	}
 	switch {
 	case why == "" || head == "" && why == firstLine(output):

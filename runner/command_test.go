@@ -12,6 +12,7 @@ import (
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/internal/must"
+	"github.com/labmesh/labmesh/junit"
 	"github.com/labmesh/labmesh/runner/suite"
 )
 
@@ -93,6 +94,32 @@ func TestCommandWithJUnit(t *testing.T) {
 			if tc.Framework != "junit" {
 				t.Errorf("%+v", tc)
 			}
+		}
+	}
+}
+
+// The lines are those of Gradle 9, Criterion 2, pytest 9 and the sanitizers of GCC 12.
+func TestWhatEndsOrFailsAProgramIsSeenBesideAFailedTest(t *testing.T) {
+	t.Parallel()
+	const race = "SUMMARY: ThreadSanitizer: data race a.c:6 in f()"
+	b := newBed(t)
+	for _, c := range []struct{ ofTest, printed, want string }{
+		{"", "> Test process encountered an unexpected problem.\n   > Process 'Gradle Test Executor 1' finished with non-zero exit value 3", "Process 'Gradle Test Executor 1' finished with non-zero exit value 3"},
+		{"", "Execution failed for task ':b:test'.\n> Timeout has been exceeded", "Timeout has been exceeded"},
+		{"", "> Compilation failed; see the compiler output below.\n  B.java:2: error: cannot find symbol", "B.java:2: error: cannot find symbol"},
+		{"", "> There were failing tests. See the report at: file:///index.html", ""},
+		{"", "[----] Warning! The test `s::a` crashed during its setup or teardown.", "[----] Warning! The test `s::a` crashed during its setup or teardown."},
+		{"", "E   assert 0\n!!!!!! _pytest.outcomes.Exit: no db !!!!!!", "_pytest.outcomes.Exit: no db"},
+		{"", "!!!!!! stopping after 1 failures !!!!!!", ""},
+		{"", "SUMMARY: AddressSanitizer: 36 byte(s) leaked in 9 allocation(s).", "SUMMARY: AddressSanitizer: 36 byte(s) leaked in 9 allocation(s)."},
+		{"", race, race},
+		{race, race, ""},
+	} {
+		report := `<testsuite><testcase name="a"><failure/><system-out>` + c.ofTest + `</system-out></testcase></testsuite>`
+		got := b.run(t, b.attempt(t, map[string]string{"report": report, "printed": c.printed},
+			suite.Config{Framework: suite.Command, Command: []string{"sh", "-c", "cp report $1; cat printed >&2; exit 1", "sh", "{junit}"}, Files: []string{"a.x"}}))
+		if reason := junit.Reason(got.cases["a.x::sh"].Message); reason != c.want {
+			t.Errorf("%q, want %q", reason, c.want)
 		}
 	}
 }

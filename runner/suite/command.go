@@ -231,7 +231,11 @@ func (c *commandRun) readReport(printed string) (seen map[string]bool, err error
 		take(t)
 	})
 	if err == nil {
-		for _, t := range slices.Concat(node.unreported(), late, denoFailures(printed), meson.unreported()) {
+		for _, t := range meson.unreported() {
+			c.outside = true // its output has that of the test
+			take(t)
+		}
+		for _, t := range slices.Concat(node.unreported(), late, denoFailures(printed)) {
 			take(t)
 		}
 	}
@@ -305,7 +309,7 @@ var crashCodes = []int{132, 134, 135, 136, 137, 139}
 // judge adds what the test cases do not say: that the program crashed, or
 // failed without a bad case, or that there is no whole report.
 func (c *commandRun) judge(exit process.Exit, seen map[string]bool, err error) {
-	const reasonWithin, outsideWithin = 64 << 10, 1 << 20 // bytes at the end of the output
+	const complaintWithin, outsideWithin = 64 << 10, 1 << 20 // bytes at the end of the output
 	how := ending(exit, nil)
 	v := verdict{verdict: labmesh.TestError}
 	switch {
@@ -326,13 +330,13 @@ func (c *commandRun) judge(exit process.Exit, seen map[string]bool, err error) {
 		v.verdict, v.message = labmesh.TestCrashed, fmt.Sprintf("%s ended with %s, as after a crash%s", c.called(), how, c.saidLast())
 	case exit.Code != 0 && !c.outside:
 		if what := failedOutside(c.plainEnd(outsideWithin)); what != "" { // the bad cases may be flaky, or in quarantine
-			c.blame(verdict{verdict: labmesh.TestError, message: what + c.saidLast()}, seen)
+			c.blame(verdict{verdict: labmesh.TestError, message: withReasonFirst(what + c.saidLast())}, seen)
 		}
 		return
 	default:
 		return
 	}
-	if reason := cmp.Or(failedOutside(c.plainEnd(outsideWithin)), firstComplaint(c.plainEnd(reasonWithin))); reason != "" && v.verdict == labmesh.TestError && exit.Code != 0 {
+	if reason := cmp.Or(failedOutside(c.plainEnd(outsideWithin)), firstComplaint(c.plainEnd(complaintWithin))); reason != "" && v.verdict == labmesh.TestError && exit.Code != 0 {
 		v.message = reason + "\n" + v.message
 	}
 	c.blame(v, seen)

@@ -44,39 +44,8 @@ const mavenMark = "[ERROR] "
 func firstComplaint(said string) string {
 	const most = 300
 	said = strings.Replace("\n"+said, "\nerror: Test failed\n", "\n", 1) // Deno ends so, whatever was wrong
-	found := cmp.Or(complaint.FindString(quotesSource.ReplaceAllString(said, "")), complaint.FindString(said))
+	found := cmp.Or(junit.Sanitized(said), complaint.FindString(quotesSource.ReplaceAllString(said, "")), complaint.FindString(said))
 	return clip(strings.Join(strings.Fields(strings.ReplaceAll(found, mavenMark, "")), " "), most)
-}
-
-// outsideTests is how RSpec, Vitest, Jasmine, Jest, Playwright, Bun, behave, GoogleTest and Maven say that something has failed which is
-// no test. Most of their reports lack it.
-var outsideTests = regexp.MustCompile(`(?m)^ *(An error occurred in an .after\(:\w+\). hook|Vitest caught \d+ unhandled error|Suite error: |` +
-	`\[ERROR\] (The forked VM terminated|Failed to execute goal .*: (There was a timeout|Compilation failure))|` +
-	`# Unhandled error between tests|HOOK-ERROR in after_(all|feature): |CLEANUP-ERROR in |` +
-	`\w*Error: Jest: Got error running globalTeardown|\d+ errors? (was|were) not a part of any test|\[  FAILED  \] \S+: SetUpTestSuite or).*`)
-
-var unindentedError = regexp.MustCompile(`(?m)^\w*Error: .+`)
-
-// standsForOutside reports whether a bad case is such a failure, as Vitest 5 and newer GoogleTest report it.
-func standsForOutside(t junit.Result) bool {
-	return t.Suite == "vitest unhandled errors" || t.Name == "" && t.Class == ""
-}
-
-// failedOutside says what has failed by an output besides tests, with the reason first; "" where nothing reads so.
-func failedOutside(said string) string {
-	at := outsideTests.FindStringIndex(said)
-	if at == nil || strings.Contains(said, "Testing stopped early after") { // Playwright counts that as such an error
-		return ""
-	}
-	line := strings.TrimPrefix(strings.TrimSpace(said[at[0]:at[1]]), mavenMark)
-	below := said[at[1]:]
-	if strings.HasSuffix(line, "see above for details") { // Playwright indents the errors of tests, and no others
-		below = unindentedError.FindString(said[:at[0]])
-	}
-	if reason := firstComplaint(below); reason != "" && !strings.Contains(line, "reason: ") && !strings.Contains(line, "-ERROR in ") {
-		return reason + "\n" + line
-	}
-	return line
 }
 
 // mentions are the last lines that the command printed of a test, for reports that keep the reason to themselves.

@@ -121,10 +121,11 @@ func TestAttachmentsAreNamedFromTheRoot(t *testing.T) {
 func TestAFileThatDoesNotLoadHasTheFirstComplaintAsItsReason(t *testing.T) {
 	t.Parallel()
 	for printed, want := range map[string]string{
-		"Check a\nTS2322 [ERROR]: not a number\n\nerror: Type checking failed.\n": "TS2322 [ERROR]: not a number",
-		"Check a\nerror: Test failed\nerror: (in promise) Error: top\n":           "error: (in promise) Error: top",
-		"CMake Error at CMakeLists.txt:5 (message):\n  no zlib\n":                 "CMake Error at CMakeLists.txt:5 (message): no zlib",
-		"Parse error in \"a.feature\" (5:2): got 'x'\n":                           "Parse error in \"a.feature\" (5:2): got 'x'",
+		"Check a\nTS2322 [ERROR]: not a number\n\nerror: Type checking failed.\n":            "TS2322 [ERROR]: not a number",
+		"Check a\nerror: Test failed\nerror: (in promise) Error: top\n":                      "error: (in promise) Error: top",
+		"CMake Error at CMakeLists.txt:5 (message):\n  no zlib\n":                            "CMake Error at CMakeLists.txt:5 (message): no zlib",
+		"Parse error in \"a.feature\" (5:2): got 'x'\n":                                      "Parse error in \"a.feature\" (5:2): got 'x'",
+		"==7==ERROR: AddressSanitizer: SEGV on 0x1\nSUMMARY: AddressSanitizer: SEGV a.c:6\n": "SUMMARY: AddressSanitizer: SEGV a.c:6",
 		"no luck": "tool ended with exit code 1, but its report has no bad test case",
 	} {
 		if got := junit.Reason(reported(t, reporter{printed: printed})[0].Message); got != want {
