@@ -163,6 +163,7 @@ func TestPytestCollectionErrors(t *testing.T) {
 		"a missing file":         {map[string]string{"test_b.py": "def test_b(): pass\n"}, suite.Config{Paths: []string{"test_none.py", "test_b.py"}}, 1, []string{"there is no test_none.py here"}},
 		"only a missing file":    {map[string]string{}, suite.Config{Paths: []string{"test_none.py"}}, 0, []string{"there is no test_none.py here"}},
 		"an import that crashes": {map[string]string{"test_a.py": "import os; os.kill(os.getpid(), 11)\n"}, suite.Config{}, 0, []string{"crashed while importing test_a.py: SIGSEGV"}},
+		"one that says why":      {map[string]string{"test_a.py": "import os; os.write(2, b'OMP: Error #15: twice'); os.abort()\n"}, suite.Config{}, 0, []string{"crashed while importing test_a.py: SIGABRT: OMP: Error #15: twice"}},
 		"a broken conftest":      {map[string]string{"conftest.py": "import nowhere\n", "test_a.py": "def test_a(): pass\n"}, suite.Config{}, 0, []string{"nowhere"}},
 		"wrong arguments":        {map[string]string{"test_a.py": "def test_a(): pass\n"}, suite.Config{Args: []string{"--no-such-option"}}, 0, []string{"--no-such-option"}},
 		"no tests":               {map[string]string{"test_a.py": "x = 1\n"}, suite.Config{}, 0, nil},
@@ -237,6 +238,35 @@ func TestPytestCrashesAreNamed(t *testing.T) {
 	c.want(t, "test_a.py::test_after", labmesh.TestCrashed, "exit code 0")
 	if c.result.Crashed != 7 || len(c.result.NotRun) != 0 || c.outcome.OK {
 		t.Errorf("%+v %+v", c.outcome, c.result)
+	}
+}
+
+func TestACrashHasTheReasonThatCompiledCodeHasGiven(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const source = `
+import os, signal, unittest
+class T(unittest.TestCase):
+    def test_1(self):
+        os.write(2, b"free(): invalid pointer\n")
+        os.abort()
+    def test_2(self): os.abort()
+    def test_3(self):
+        os.write(2, b"STOP of a child\n")
+        os.kill(os.getpid(), signal.SIGSEGV)
+    def test_4(self):
+        os.write(2, b"==7==ERROR: AddressSanitizer: SEGV\n  #0 in f\n\nSUMMARY: AddressSanitizer: SEGV\n" + b"legend\n" * 300 + b"==7==ABORTING\n")
+        os._exit(1)
+`
+	for _, framework := range []suite.Framework{suite.Pytest, suite.Unittest} {
+		c := runChunk(t, map[string]string{"test_a.py": source}, suite.Config{Framework: framework, Cases: ids("test_a.py::T::test_1 test_a.py::T::test_2 test_a.py::T::test_3 test_a.py::T::test_4")})
+		c.want(t, "test_a.py::T::test_1", labmesh.TestCrashed, "test_1: SIGABRT: free(): invalid pointer\n")
+		c.want(t, "test_a.py::T::test_2", labmesh.TestCrashed, "test_2: SIGABRT\n")
+		c.want(t, "test_a.py::T::test_3", labmesh.TestCrashed, "test_3: SIGSEGV\n")
+		c.want(t, "test_a.py::T::test_4", labmesh.TestCrashed, "test_4: exit code 1: SUMMARY: AddressSanitizer: SEGV\n")
+		if framework == suite.Pytest {
+			c.want(t, "test_a.py::T::test_4", labmesh.TestCrashed, "#0 in f")
+		}
 	}
 }
 

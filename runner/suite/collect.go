@@ -157,11 +157,12 @@ func (s *session) collectionEnded(exit process.Exit) *collected {
 	case s.found.whole && len(s.found.items) > 0:
 		return nil // hooks at the end of a session may count on tests that ran, as for their mean time
 	case !s.done && s.found.importing != "":
-		return &collected{ID: s.found.importing, File: clipName(s.found.importing), Error: s.c.message(s.fellImporting(ending(exit, nil)))}
+		return &collected{ID: s.found.importing, File: clipName(s.found.importing), Error: s.c.message(s.fellImporting(s.how(exit, nil)))}
 	case s.done && (exit.Code == 0 || exit.Code == noTests || len(s.found.order) > 0 && exit.Code <= interrupted):
 		return nil
 	}
-	return &collected{Error: s.c.message(fmt.Sprintf("%s could not collect: %s\n%s", s.c.conf.Framework, s.how(exit, nil), s.c.lastWords()+s.found.lacks))}
+	return &collected{Error: s.c.message(fmt.Sprintf("%s could not collect: %s\n%s", s.c.conf.Framework, s.how(exit, nil), s.c.lastWords()+s.found.lacks) +
+		readCaptured(s.c.chunk, s.plan.Stack).sections())}
 }
 
 // collection is the result of a chunk that collects.

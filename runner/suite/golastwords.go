@@ -63,7 +63,10 @@ func lastWordsFirst(text string) string {
 
 // goEnding says how a test program ended that has printed text.
 func goEnding(exit process.Exit, err error, text string) string {
-	if line := cmp.Or(died(text), exitLine.FindString(text)); line != "" {
+	if before, _, aborted := strings.Cut(text, "SIGABRT: abort\n"); aborted && nativeReason(before) != "" {
+		return "SIGABRT: " + nativeReason(before)
+	}
+	if line := cmp.Or(junit.Sanitized(sanitizerReport(text)), died(text), exitLine.FindString(text)); line != "" {
 		return line
 	}
 	if errors.Is(err, errTooMuch) {

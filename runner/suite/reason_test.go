@@ -129,3 +129,33 @@ func TestTheStackOfAGoroutineWithLabelsIsShown(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 }
+
+func TestCompiledCodeSaysWhyItEndsAProgram(t *testing.T) {
+	t.Parallel()
+	const sanitizer = "==7==ERROR: AddressSanitizer: SEGV on 0x1\n    #0 f a.c:6\n\nSUMMARY: AddressSanitizer: SEGV a.c:6 in f\n"
+	much := strings.Repeat("more\n", 400)
+	for printed, want := range map[string]string{
+		"python3: l.c:5: f: Assertion `n > 0' failed.\n":                                  "l.c:5: f: Assertion `n > 0' failed.",
+		"terminate called after throwing an instance of 'std::range_error'\n  what():  9": "terminate called after throwing an instance of 'std::range_error' what(): 9",
+		"STOP 1\nfree(): invalid pointer\n":                                               "free(): invalid pointer",
+		"OMP: Error #15: Initializing libomp\nOMP: Hint This means":                       "OMP: Error #15: Initializing libomp",
+		"Fatal Python error: PyThreadState_Get: no GIL\n" + much:                          "Fatal Python error: PyThreadState_Get: no GIL",
+		"Fatal Python error: Aborted\n":                                                   "",
+		"free(): invalid pointer\n" + much:                                                "",
+		sanitizer + much + "==7==ABORTING\n":                                              "SUMMARY: AddressSanitizer: SEGV a.c:6 in f",
+		sanitizer + "==7==ABORTING\n" + much:                                              "",
+	} {
+		if got := nativeReason(printed); got != want {
+			t.Errorf("%.60q: %q, want %q", printed, got, want)
+		}
+	}
+	for printed, want := range map[string]string{
+		"free(): invalid pointer\nSIGABRT: abort\nPC=0x1\n" + much: "SIGABRT: free(): invalid pointer",
+		"SIGABRT: abort\nPC=0x1\n":                                 "SIGABRT: abort",
+		sanitizer + "==7==ABORTING\nexit status 1\n":               "SUMMARY: AddressSanitizer: SEGV a.c:6 in f",
+	} {
+		if got := goEnding(process.Exit{}, nil, printed); got != want {
+			t.Errorf("in Go, %.60q: %q, want %q", printed, got, want)
+		}
+	}
+}

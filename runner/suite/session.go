@@ -14,6 +14,7 @@ import (
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/internal/portable"
 	"github.com/labmesh/labmesh/junit"
+	"github.com/labmesh/labmesh/output"
 	"github.com/labmesh/labmesh/process"
 	"github.com/labmesh/labmesh/worker"
 )
@@ -92,6 +93,7 @@ type session struct {
 	ahead     []string  // the case that came next when it last said so; nil before it has
 	since     time.Time // when running was seen
 	from      int64     // where its output begins in the log
+	errFrom   int64     // where that of the interpreter begins on stderr
 	seen      int64     // how much was in the log at the last look
 	late      string    // ran past its timeout
 	cancelled bool      // it was interrupted from here: how tests end after that says nothing of them
@@ -144,7 +146,7 @@ type found struct {
 }
 
 func newSession(c *pyChunk, cases []string) *session {
-	s := &session{c: c, cases: make(map[string]bool, len(cases)), found: found{ties: map[string]int{}, marked: map[string]bool{}, excused: map[string]bool{}, broken: map[string]string{}, skipped: map[string]string{}}, seen: c.printed(), bad: c.badCases()}
+	s := &session{c: c, cases: make(map[string]bool, len(cases)), found: found{ties: map[string]int{}, marked: map[string]bool{}, excused: map[string]bool{}, broken: map[string]string{}, skipped: map[string]string{}}, seen: c.printed(), errFrom: c.a.Output.Size(output.Stderr), bad: c.badCases()}
 	for _, id := range cases {
 		if s.cases[id] = true; c.ended[id] {
 			s.ended++ // it runs again for a port: how the interpreter ends still counts
@@ -376,7 +378,7 @@ func (s *session) overdue(now time.Time) bool {
 
 // where says what the test at hand was at. Neither a retry nor its quarantine excuses what went wrong with a fixture of others.
 func (s *session) where() string {
-	at := strings.TrimPrefix(s.c.stackText(s.plan.Stack)+s.c.captured(s.plan.Stack), "\n")
+	at := strings.TrimPrefix(s.c.stackText(s.plan.Stack)+readCaptured(s.c.chunk, s.plan.Stack).sections(), "\n")
 	if s.down == "" {
 		return at
 	}
@@ -469,7 +471,8 @@ func (s *session) fellOverOthers() bool {
 
 // fellImporting says that a file ended the interpreter, and what was heard of it last.
 func (s *session) fellImporting(how string) string {
-	return fmt.Sprintf("crashed while importing %s: %s\n%s", s.found.importing, how, strings.TrimSpace(s.c.stackText(s.plan.Stack)+"\n"+s.c.lastWords()))
+	return fmt.Sprintf("crashed while importing %s: %s\n%s", s.found.importing, how, strings.TrimSpace(s.c.stackText(s.plan.Stack)+"\n"+s.c.lastWords())) +
+		readCaptured(s.c.chunk, s.plan.Stack).sections()
 }
 
 // failedOutside records what went wrong with the interpreter while no test ran.
@@ -494,7 +497,11 @@ func (s *session) how(exit process.Exit, err error) string {
 	if s.interrupt != "" {
 		return "the session was ended by " + s.interrupt
 	}
-	return ending(exit, err)
+	if s.done && exit.Signal == 0 || exit.Signal != 0 && exit.Signal != syscall.SIGABRT || exit.OOM {
+		return ending(exit, err)
+	}
+	printed := cmp.Or(readCaptured(s.c.chunk, s.plan.Stack).stderr, s.c.printedSince(output.Stderr, s.errFrom, nativeReportWithin))
+	return ending(exit, err) + afterColon(nativeReason(printed))
 }
 
 func ending(exit process.Exit, err error) string {
