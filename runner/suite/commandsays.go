@@ -27,7 +27,7 @@ func (c *commandRun) saidLast() string { return junit.LastWords + "\n" + c.lastW
 // complaint is a line that says what is wrong, as Jest, interpreters and compilers write it. Those of Ruby, R, CMake and Maven go on
 // in the next. Or it says that coverage is too low, or that there are no tests.
 var complaint = regexp.MustCompile(`(?:Test suite failed to run|Error in .*\) :|.*(?:Error|Exception|\berror|\bERROR)(?: ?\[\w+\]|\])?:)\s+.+` +
-	`|CMake Error at .*\):\s+.+|Parse error in .+|\S+:\[\d+,\d+\] .+(?:\n.* symbol: .+)?|.*coverage\b.*(?:below the expected minimum|threshold .*not met).*|No test(?:s| files) found.*`)
+	`|\n(?:\w+::)+\w+:\n +.+|CMake Error at .*\):\s+.+|Parse error in .+|\S+:\[\d+,\d+\] .+(?:\n.* symbol: .+)?|.*coverage\b.*(?:below the expected minimum|threshold .*not met).*|No test(?:s| files) found.*`)
 
 // quotesSource is a line in which RSpec or Bun shows what has raised an error.
 var quotesSource = regexp.MustCompile(`(?m)Failure/Error:.*|^ *\d+ \| .*`)

@@ -126,6 +126,7 @@ func TestAFileThatDoesNotLoadHasTheFirstComplaintAsItsReason(t *testing.T) {
 		"CMake Error at CMakeLists.txt:5 (message):\n  no zlib\n":                            "CMake Error at CMakeLists.txt:5 (message): no zlib",
 		"Parse error in \"a.feature\" (5:2): got 'x'\n":                                      "Parse error in \"a.feature\" (5:2): got 'x'",
 		"==7==ERROR: AddressSanitizer: SEGV on 0x1\nSUMMARY: AddressSanitizer: SEGV a.c:6\n": "SUMMARY: AddressSanitizer: SEGV a.c:6",
+		"Failure/Error: require 'a'\n\nBundler::GemNotFound:\n  no gem a\n":                  "Bundler::GemNotFound: no gem a",
 		"no luck": "tool ended with exit code 1, but its report has no bad test case",
 	} {
 		if got := junit.Reason(reported(t, reporter{printed: printed})[0].Message); got != want {
