@@ -114,6 +114,7 @@ func TestWhatEndsOrFailsAProgramIsSeenBesideAFailedTest(t *testing.T) {
 		{"", "SUMMARY: AddressSanitizer: 36 byte(s) leaked in 9 allocation(s).", "SUMMARY: AddressSanitizer: 36 byte(s) leaked in 9 allocation(s)."},
 		{"", race, race},
 		{race, race, ""},
+		{"WARNING: ThreadSanitizer: data race" + strings.Repeat("\nmore", 20_000), race, ""},
 	} {
 		report := `<testsuite><testcase name="a"><failure/><system-out>` + c.ofTest + `</system-out></testcase></testsuite>`
 		got := b.run(t, b.attempt(t, map[string]string{"report": report, "printed": c.printed},

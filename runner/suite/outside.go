@@ -40,7 +40,7 @@ var unindentedError = regexp.MustCompile(`(?m)^\w*Error: .+`)
 // standsForOutside reports whether a bad case is such a failure: as Vitest 5 and newer GoogleTest report it, or as a test of CTest
 // or Meson is a whole program.
 func standsForOutside(t junit.Result) bool {
-	return t.Suite == "vitest unhandled errors" || t.Name == "" && t.Class == "" || junit.Sanitized(t.Message) != ""
+	return t.Suite == "vitest unhandled errors" || t.Name == "" && t.Class == "" || strings.Contains(t.Message, "Sanitizer: ")
 }
 
 // failedOutside says what has failed by an output besides tests, with the reason first; "" where nothing reads so.
