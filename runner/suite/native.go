@@ -27,15 +27,14 @@ var (
 
 // nativeReason is why compiled code has ended a program, by the end of its output; "" where that does not say.
 func nativeReason(printed string) string {
-	const most = 300
 	if report := sanitizerReport(printed); report != "" {
-		return clip(junit.Sanitized(report), most)
+		return junit.Sanitized(report)
 	}
 	said := append(pythonFatal.FindAllString(tail(printed, nativeReportWithin), -1), nativeLine.FindAllString(tail(printed, nativeLineWithin), -1)...)
 	if len(said) == 0 {
 		return ""
 	}
-	return clip(strings.Join(strings.Fields(said[len(said)-1]), " "), most)
+	return strings.Join(strings.Fields(said[len(said)-1]), " ")
 }
 
 // sanitizerReport is an output from the report on by which a sanitizer has ended its program; "" where none has.

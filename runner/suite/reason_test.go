@@ -133,8 +133,9 @@ func TestTheStackOfAGoroutineWithLabelsIsShown(t *testing.T) {
 func TestCompiledCodeSaysWhyItEndsAProgram(t *testing.T) {
 	t.Parallel()
 	const sanitizer = "==7==ERROR: AddressSanitizer: SEGV on 0x1\n    #0 f a.c:6\n\nSUMMARY: AddressSanitizer: SEGV a.c:6 in f\n"
-	much := strings.Repeat("more\n", 400)
+	much, long := strings.Repeat("more\n", 400), "l.cc:5: f<"+strings.Repeat("T, ", 200)+"T>(): Assertion `n' failed."
 	for printed, want := range map[string]string{
+		long: long,
 		"python3: l.c:5: f: Assertion `n > 0' failed.\n":                                  "l.c:5: f: Assertion `n > 0' failed.",
 		"terminate called after throwing an instance of 'std::range_error'\n  what():  9": "terminate called after throwing an instance of 'std::range_error' what(): 9",
 		"STOP 1\nfree(): invalid pointer\n":                                               "free(): invalid pointer",
