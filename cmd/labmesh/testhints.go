@@ -65,7 +65,7 @@ func (h *hinter) of(message string) []string {
 		return nil
 	}
 	var all []string
-	for _, find := range []func(string) []string{h.installed, h.library, h.unsent, h.unbuilt, h.module, h.ofMachine, h.ofPackage, h.database, h.django, portOfNode} {
+	for _, find := range []func(string) []string{h.installed, h.remembered, h.library, h.unsent, h.unbuilt, h.module, h.ofMachine, h.ofPackage, h.database, h.django, portOfNode} {
 		if all = find(message); len(all) > 0 {
 			break
 		}
@@ -134,6 +134,18 @@ func (h *hinter) unsent(message string) []string {
 		return nil
 	}
 	return h.ship.missing(h.here, words)
+}
+
+// inCopy is a path in the copy of a task, by the name of its root. The worker has taken that of the test's own out of a message.
+var inCopy = regexp.MustCompile(`/attempts/[^/]+/\d+/(?:work|named/([^/]+))/`)
+
+// remembered is a file that a failure misses in the copy of an earlier run. Here the project keeps its path, so nothing shows.
+func (h *hinter) remembered(message string) []string {
+	m := inCopy.FindStringSubmatch(noPath.FindString(junit.Reason(message)))
+	if m == nil || m[1] != "" && m[1] != filepath.Base(h.ship.root) {
+		return nil
+	}
+	return []string{"that file was in the copy of an earlier run. A cache on that worker, as in ~/.cache, may have kept its path: empty that, and have the tests keep theirs in a temporary directory"}
 }
 
 // library is a shared library of the project. Programs that CMake has built look for it by the path that it has here.

@@ -73,6 +73,23 @@ func TestAHintSaysWhoSetsDjangoUp(t *testing.T) {
 	}
 }
 
+func TestAHintSaysThatAPathIsOfAnEarlierRun(t *testing.T) {
+	t.Parallel()
+	root := filepath.Join(tree(t, map[string]string{"units/a.txt": ""}), "units")
+	const missed = "E   FileNotFoundError: [Errno 2] No such file or directory: "
+	for message, want := range map[string]bool{
+		missed + "'/var/lib/labmesh/attempts/0_0060/1/named/units/a.txt'":                          true,
+		"a_test.go:3: open /srv/attempts/0_0060/2/work/a.txt: no such file or directory":           true,
+		missed + "'/var/lib/labmesh/attempts/0_0060/1/named/models/a.txt'":                         false, // ../models of this run
+		missed + "'a.txt'\n--- Captured stdout ---\nread /srv/attempts/0_0060/1/named/units/a.txt": false,
+	} {
+		h := hinter{ship: &shipping{root: root}, here: root}
+		if got := strings.Join(h.of(message), "|"); strings.Contains(got, "earlier run") != want {
+			t.Errorf("%q: %q", message, got)
+		}
+	}
+}
+
 func TestAHintSaysThatTheNodeHasItsPort(t *testing.T) {
 	t.Parallel()
 	for message, want := range map[string]bool{
