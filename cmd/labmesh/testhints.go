@@ -48,6 +48,7 @@ type hinter struct {
 	has   equipment
 
 	brings bool     // --artifact was given
+	finds  bool     // see [testRun]
 	sent   []string // where not all of the root was
 }
 
@@ -65,7 +66,7 @@ func (h *hinter) of(message string) []string {
 		return nil
 	}
 	var all []string
-	for _, find := range []func(string) []string{h.installed, h.remembered, h.library, h.unsent, h.unbuilt, h.module, h.ofMachine, h.ofPackage, h.database, h.django, portOfNode} {
+	for _, find := range []func(string) []string{h.installed, h.remembered, h.pythonPath, h.library, h.unsent, h.unbuilt, h.module, h.ofMachine, h.ofPackage, h.database, h.django, portOfNode} {
 		if all = find(message); len(all) > 0 {
 			break
 		}
@@ -146,6 +147,17 @@ func (h *hinter) remembered(message string) []string {
 		return nil
 	}
 	return []string{"that file was in the copy of an earlier run. A cache on that worker, as in ~/.cache, may have kept its path: empty that, and have the tests keep theirs in a temporary directory"}
+}
+
+// checksPath is a check of PYTHONPATH, as pytest and unittest quote the line that has failed.
+var checksPath = regexp.MustCompile(`(?m)(?:^>|, in \w+\n) +(?:self\.)?assert.*["']PYTHONPATH["']`)
+
+// pythonPath says so where a test has looked at a PYTHONPATH that it does not have here.
+func (h *hinter) pythonPath(message string) []string {
+	if !h.finds || !checksPath.MatchString(message) {
+		return nil
+	}
+	return []string{"PYTHONPATH is set on the workers, so that programs which tests start find the project: --env PYTHONPATH= leaves it out"}
 }
 
 // library is a shared library of the project. Programs that CMake has built look for it by the path that it has here.

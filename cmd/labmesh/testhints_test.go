@@ -90,6 +90,25 @@ func TestAHintSaysThatAPathIsOfAnEarlierRun(t *testing.T) {
 	}
 }
 
+func TestAHintSaysWhoHasSetPythonPath(t *testing.T) {
+	t.Parallel()
+	const check = `assert os.getenv("PYTHONPATH") is None`
+	for _, c := range []struct {
+		message     string
+		finds, want bool
+	}{
+		{">       " + check + "\nE       AssertionError: assert 'src' is None", true, true},
+		{"  File \"a.py\", line 3, in test_a\n    self.assertNotIn('PYTHONPATH', os.environ)\nAssertionError", true, true},
+		{"    " + check + "\n>   assert 0\nE   assert 0", true, false},
+		{">       " + check + "\nE       AssertionError: assert 'src' is None", false, false},
+	} {
+		h := hinter{ship: &shipping{root: t.TempDir()}, finds: c.finds}
+		if got := strings.Join(h.of(c.message), "|"); strings.Contains(got, "--env PYTHONPATH= ") != c.want {
+			t.Errorf("%+v: %q", c, got)
+		}
+	}
+}
+
 func TestAHintSaysThatTheNodeHasItsPort(t *testing.T) {
 	t.Parallel()
 	for message, want := range map[string]bool{

@@ -34,7 +34,7 @@ func (r *testRun) report(rep *suiterun.Report, ok bool, files []brought, covered
 		return a.printJSON(out)
 	}
 	page := page{a: a, rep: rep, width: columns(a.out), hints: newHinter(&f.ship, r.stays)}
-	page.hints.has, page.hints.brings = r.here, len(f.artifacts) > 0
+	page.hints.has, page.hints.finds, page.hints.brings = r.here, r.finds, len(f.artifacts) > 0
 	page.hints.has.there, page.hints.sent = rep.Had, p.Sent()
 	bad := suite.Faults(rep.Results, (*suite.Result).Bad)
 	broken := suite.Uncollected(rep.Errors)

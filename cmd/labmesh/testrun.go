@@ -30,6 +30,7 @@ type testRun struct {
 	files  string            // for --resume, the id of its bundle without an outline: that differs from clone to clone
 
 	stays func(variable string) bool // whether it is set here and was not sent; nil for a suite that is only followed
+	finds bool                       // its tasks have a PYTHONPATH to find the project, and here there is none
 	here  equipment
 }
 
@@ -67,6 +68,7 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 		project.Sources, project.Late, project.Built = nil, nil, nil
 	} else {
 		r.notePythonPath()
+		r.finds = len(project.Sources)+len(project.Late) > 0 && a.getenv("PYTHONPATH") == ""
 	}
 	a.note("labmesh: suite %s: %s, %s of %s, %s sent%s", cfg.ID, cfg.Framework, english.Plural(stats.Files, "file", "files"), p.Root, bytesText(stats.SentBytes), findThere(&cfg.Task, &project))
 	r.settle(ctx, &cfg, &project)
