@@ -39,6 +39,7 @@ func TestAFailureHasItsReasonWhereverItsToolPutsThat(t *testing.T) {
 		{"gotestsum", "Failed", "=== RUN   TestA/x\n=== PAUSE TestA/x\n=== CONT  TestA/x\n    a_test.go:4: got 3, want 4\n--- FAIL: TestA/x (0.00s)\n", "a_test.go:4: got 3, want 4"},
 		{"gotestsum, a panic", "Failed", "=== RUN   TestP\n--- FAIL: TestP (0.00s)\npanic: no map\n\ngoroutine 1 [running]:", "panic: no map"},
 		{"gotestsum, a skip", "=== RUN   TestS\n    a_test.go:5: no GPU\n--- SKIP: TestS (0.00s)\n", "", "a_test.go:5: no GPU"},
+		{"TestNG", "The following asserts failed:\n\tsum expected [2] but found [1]", "java.lang.AssertionError: The following asserts failed:\n\tsum expected [2] but found [1]\n\tat A.a(A.java:3)", "The following asserts failed: sum expected [2] but found [1]"},
 		{"Qt", "Compared values are not the same\n   Actual   (sum(1, 2)): 3\n   Expected (4)        : 4", "", "Compared values are not the same Actual (sum(1, 2)): 3 Expected (4) : 4"},
 		{"CppUTest", "t.cpp:3: expected <3>{newline}\tbut was  <4>", "", "t.cpp:3: expected <3> but was <4>"},
 		{"go-junit-report", "Build error", "b_test.go:2:12: undefined: y", "b_test.go:2:12: undefined: y"},

@@ -163,7 +163,7 @@ func (p *parser) take(t xml.Token) error {
 		p.end(t)
 		p.depth--
 	case xml.Comment:
-		p.qtSkips(t)
+		p.qtSays(t)
 	case xml.CharData:
 		if p.into != nil && p.into.Len() < textMax {
 			p.into.Write(t[:min(len(t), textMax-p.into.Len())])

@@ -136,6 +136,8 @@ No assertions</error></testcase></testsuite>`,
 		"Qt 5, skips in comments": {`<testsuite name="T"><testcase name="a"><!-- message="no &quot;GPU&quot;" type="skip" --></testcase><testcase result="pass" name="b"><!-- tag="row" message="x" type="skip" --></testcase>
 <testcase result="xfail" name="c"><!-- message="known" type="info" --></testcase><testcase name="d"><!-- message="hm" type="qwarn" --></testcase><!-- message="x" type="skip" --></testsuite>`,
 			"||a|skipped|0|no \"GPU\"\n||b|passed|0|\n||c|xfailed|0|\n||d|passed|0|\n"},
+		"Qt 5, why it aborted": {`<testsuite name="T"><testcase result="fail" name="a"><!-- message="ASSERT: &quot;n&quot;" type="qfatal" --><failure message="Received a fatal error." result="fail"/></testcase></testsuite>`,
+			"||a|failed|0|ASSERT: \"n\"\nReceived a fatal error.\n"},
 		"node-tap, skips in properties": {`<testsuites name="TAP Tests"><testcase name="a"><properties><property name="skip" value="no GPU"/></properties></testcase>
 <testcase name="b"><properties><property name="todo" value="true"/></properties></testcase><testcase name="c"><failure>no</failure><properties><property name="skip" value="true"/></properties></testcase></testsuites>`,
 			"||a|skipped|0|no GPU\n||b|skipped|0|\n||c|failed|0|no\n"},

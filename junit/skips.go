@@ -29,13 +29,18 @@ func (p *parser) tapSkips(property xml.StartElement) bool {
 
 var qtMessage = regexp.MustCompile(`\bmessage="([^"]*)"`)
 
-// qtSkips takes a comment by which Qt 5 says that the open case was skipped. One with a result has rows of data that were not.
-func (p *parser) qtSkips(comment xml.Comment) {
-	if p.open == nil || p.decided || !bytes.Contains(comment, []byte(` type="skip"`)) {
+// qtSays takes a comment by which Qt 5 says why the open case was skipped, or has aborted. One with a result has rows of data that
+// were not skipped.
+func (p *parser) qtSays(comment xml.Comment) {
+	m := qtMessage.FindSubmatch(comment)
+	if p.open == nil || m == nil {
 		return
 	}
-	if m := qtMessage.FindSubmatch(comment); m != nil {
-		p.skip(html.UnescapeString(string(m[1])))
+	switch why := html.UnescapeString(string(m[1])); {
+	case !p.decided && bytes.Contains(comment, []byte(` type="skip"`)):
+		p.skip(why)
+	case p.open.Message == "" && bytes.Contains(comment, []byte(` type="qfatal"`)):
+		p.open.Message = why[:min(len(why), textMax)]
 	}
 }
 

@@ -24,10 +24,15 @@ var (
 // withValues is the first line of a text, with what was compared where that stands below it.
 func withValues(text string) string {
 	line, rest, _ := strings.Cut(text, "\n")
-	if line = strings.TrimSpace(line); announces.MatchString(line) || compared.MatchString(rest) {
+	if line = strings.TrimSpace(line); leadsOn(line) || announces.MatchString(line) || compared.MatchString(rest) {
 		return joined(line, inLine(rest))
 	}
 	return line
+}
+
+// leadsOn reports whether a line needs those below it to say what was wrong.
+func leadsOn(line string) bool {
+	return strings.HasSuffix(line, ":") && !strings.HasSuffix(line, LastWords)
 }
 
 // inLine is the first paragraph of a text in one line, without a stack. Of a diff it is what differs.
