@@ -31,7 +31,7 @@ func TestCommandWithJUnit(t *testing.T) {
 			"a.x b.x", "a.x::ok passed\nb.x::C::bad failed\n", "as asked", false},
 		"all good":                     {`echo "<testsuite><testcase name='ok'/></testsuite>" >$1`, "a.x", "a.x::ok passed\n", "", true},
 		"a report that is printed":     {`echo '<testsuite><testcase name="a"/></testsuite>'`, "a.x", "a.x:: error\n", "but printed one: put {junit} where it takes the path for JUnit XML, or end it with >{junit}", false},
-		"no report":                    {`echo some words; echo more >&2; exit 3`, "a.x b.x", "a.x:: error\nb.x:: error\n", "exit code 3 and wrote no report: put {junit}", false},
+		"no report":                    {`echo some words; echo more >&2; exit 3`, "a.x b.x", "a.x:: error\nb.x:: error\n", "exit code 3 and wrote no report: it has stopped early, or does not take {junit} as", false},
 		"no report, last words":        {`echo some words; echo more >&2`, "a.x", "a.x:: error\n", "some words\n\nmore", false},
 		"killed":                       {`kill -SEGV $$`, "a.x", "a.x:: crashed\n", "SIGSEGV", false},
 		"a report cut off":             {`echo "<testsuite><testcase name='ok' file='a.x'/><testcase" >$1`, "a.x b.x", "a.x::ok passed\nb.x:: error\n", "cut off or damaged after 1 test cases", false},

@@ -321,7 +321,7 @@ func (c *commandRun) judge(exit process.Exit, seen map[string]bool, err error) {
 	case errors.Is(err, fs.ErrNotExist) && strings.Contains(c.lastWords(), "</testsuite"):
 		v.message = fmt.Sprintf("%s wrote no report, but printed one: put %s where it takes the path for JUnit XML, or end it with >%[2]s\nit ended with %s", c.called(), junitHere, how)
 	case errors.Is(err, fs.ErrNotExist):
-		v.message = fmt.Sprintf("%s ended with %s and wrote no report: put %s where it takes the path for JUnit XML, or for a directory of such files%s", c.called(), how, junitHere, c.saidLast())
+		v.message = fmt.Sprintf("%s ended with %s and wrote no report: it has stopped early, or does not take %s as the path for JUnit XML or for a directory of such files%s", c.called(), how, junitHere, c.saidLast())
 	case err != nil:
 		v.message = fmt.Sprintf("the JUnit report of %s cannot be read whole: %v\nit ended with %s%s", c.called(), err, how, c.saidLast())
 	case exit.Code != 0 && c.badCases() == c.bad:
