@@ -134,6 +134,35 @@ def pytest_configure(config):
 	}
 }
 
+// TestPathsAmongTheArgumentsRunAlone where none was typed before them. Else tests would run that were not meant, or twice.
+func TestPathsAmongTheArgumentsRunAlone(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const test, both = "def test_a(): pass\n", "pkg/test_p.py::test_a t/test_t.py::test_a"
+	for _, c := range []struct{ addopts, args, want string }{
+		{"", "--pyargs pkg.test_p", "pkg/test_p.py::test_a"},
+		{"", "--slow t", "t/test_t.py::test_a"},
+		{"", "--slow .", both},
+		{"", "--data t", both},
+		{"pkg", "", "pkg/test_p.py::test_a"},
+	} {
+		b := newBed(t)
+		a := b.attempt(t, map[string]string{"pkg/__init__.py": "", "pkg/test_p.py": test, "t/test_t.py": test, "pytest.ini": "[pytest]\naddopts = " + c.addopts, "conftest.py": `
+def pytest_addoption(parser):
+    parser.addoption("--slow", action="store_true")
+    parser.addoption("--data")
+`}, suite.Config{Framework: suite.Pytest, Paths: ids("."), Args: ids(c.args), Share: &suite.Share{Parts: 1}})
+		a.Task.Spec.Env = map[string]string{"MESH_TEST_NO_PATH": "1"}
+		got := b.run(t, a)
+		for _, id := range ids(c.want) {
+			got.want(t, id, labmesh.TestPassed, "")
+		}
+		if got.result.Passed != len(ids(c.want)) {
+			t.Errorf("%+v: %+v", c, got.cases)
+		}
+	}
+}
+
 // TestACheckOfAWholeRunIsNotMadeAfterAPart, where it goes by whether a path was typed.
 func TestACheckOfAWholeRunIsNotMadeAfterAPart(t *testing.T) {
 	t.Parallel()

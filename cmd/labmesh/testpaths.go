@@ -30,22 +30,36 @@ func (f *testFlags) defaultPaths(a *app, rest []string) (paths, args []string, e
 	}
 	misplaced := len(rest) > 0 && !strings.HasPrefix(rest[0], "-")
 	if named, _ := pathsAmong(rest); len(paths)+len(named) == 0 && !misplaced && detect.IsProject(".") {
-		a.note("labmesh: no path was given, so all tests below this directory run")
+		f.standIn(a, "no path was given, so all tests below this directory run", rest)
 		return []string{"."}, rest, nil
 	}
 	f.framework = orElse(f.framework, string(suiterun.Pytest))
+	if len(paths) == 0 && !misplaced && slices.Contains(rest, "--pyargs") {
+		return nil, nil, usagef("--pyargs: the directory you are in goes to the workers, so it needs a configuration of pytest: for an installed package, an empty pytest.ini in a new directory")
+	}
 	if len(paths) == 0 || misplaced {
 		return nil, nil, usagef("labmesh test: it takes test files before --, e.g. labmesh test tests/test_model.py, or . for all that is here")
 	}
 	if named, others := pathsAmong(rest); len(named) > 0 { // pytest passes over its testpaths then
 		return named, others, nil
 	}
-	a.note("labmesh: %s", said)
-	f.env = append(slices.Clone(f.env), testNoPath+"=1")
+	f.standIn(a, said, rest)
 	if file := detect.Shadowed(paths); file != "" {
 		rest = append([]string{"-c", file}, rest...)
 	}
 	return paths, rest, nil
+}
+
+// standIn says what runs where no path was typed, and has the workers leave that out where pytest finds paths among its arguments.
+func (f *testFlags) standIn(a *app, said string, args []string) {
+	file, _ := pytestConfig(args)
+	all := slices.Concat(detect.AddedOptions(file), strings.Fields(a.getenv("PYTEST_ADDOPTS")), args)
+	mayBePath := func(w word) bool { return !strings.HasPrefix(w.name, "-") }
+	if orElse(f.framework, string(suiterun.Pytest)) == string(suiterun.Pytest) && detect.ModuleIn(".") == "" && slices.ContainsFunc(pytestWords(all), mayBePath) {
+		said += ", unless the arguments of pytest name others"
+	}
+	a.note("labmesh: %s", said)
+	f.env = append(slices.Clone(f.env), testNoPath+"=1")
 }
 
 // pytestSwitches are options without a value, besides those of pytestOptions.

@@ -85,17 +85,38 @@ func TestWithoutAPathAllOfAProjectRuns(t *testing.T) {
 	} {
 		t.Chdir(tree(t, map[string]string{c.file: "", "test_a.py": ""}))
 		f := &testFlags{}
-		paths, rest, err := f.defaultPaths(&app{err: new(strings.Builder)}, strings.Fields(c.args))
+		paths, rest, err := f.defaultPaths(&app{err: new(strings.Builder), lookup: noEnv}, strings.Fields(c.args))
 		if strings.Join(append(paths, rest...), " ") != c.want || (exitCode(err) == exitUsage) != (c.want == "") || err == nil && f.framework != "" {
 			t.Errorf("%+v: %q %q by %q, %v", c, paths, rest, f.framework, err)
 		}
 	}
 }
 
+// TestPathsThatStandInMayGiveWay: only pytest can tell a path from the value of an option, and find a module.
+func TestPathsThatStandInMayGiveWay(t *testing.T) {
+	for _, c := range []struct{ file, text, args, want string }{
+		{"setup.py", "", "--pyargs pkg", "run, unless the arguments of pytest name others\n"},
+		{"setup.py", "", "-k a -x", "run\n"},
+		{"pytest.ini", "[pytest]\naddopts = -q pkg", "", "run, unless the arguments of pytest name others\n"},
+		{"go.mod", "module a", "-run TestA", "run\n"},
+	} {
+		t.Chdir(tree(t, map[string]string{c.file: c.text}))
+		f, said := &testFlags{}, new(strings.Builder)
+		_, _, err := f.defaultPaths(&app{err: said, lookup: noEnv}, strings.Fields(c.args))
+		if err != nil || !strings.HasSuffix(said.String(), c.want) || !slices.Contains(f.env, "MESH_TEST_NO_PATH=1") {
+			t.Errorf("%+v: %q, workers get %q, %v", c, said, f.env, err)
+		}
+	}
+	t.Chdir(t.TempDir())
+	if _, _, err := new(testFlags).defaultPaths(&app{lookup: noEnv}, []string{"--pyargs", "numpy"}); exitCode(err) != exitUsage || !strings.Contains(err.Error(), "an empty pytest.ini") {
+		t.Errorf("a directory that is no project is to stay here: %v", err)
+	}
+}
+
 func TestWithoutAPathOtherFrameworksPassOverTheConfigurationOfPytest(t *testing.T) {
 	t.Chdir(tree(t, map[string]string{"pyproject.toml": "[tool.pytest.ini_options]\ntestpaths = ['t']", "t/test_a.py": ""}))
 	for _, framework := range []string{"unittest", "go"} {
-		if got, _, err := (&testFlags{framework: framework}).defaultPaths(&app{err: new(strings.Builder)}, nil); !slices.Equal(got, []string{"."}) {
+		if got, _, err := (&testFlags{framework: framework}).defaultPaths(&app{err: new(strings.Builder), lookup: noEnv}, nil); !slices.Equal(got, []string{"."}) {
 			t.Errorf("%s: %q, %v", framework, got, err)
 		}
 	}
@@ -104,7 +125,7 @@ func TestWithoutAPathOtherFrameworksPassOverTheConfigurationOfPytest(t *testing.
 func TestWithoutAPathPytestHasItsOwn(t *testing.T) {
 	t.Chdir(tree(t, map[string]string{"pytest.ini": "[pytest]\ntestpaths = t checks.py\naddopts = -vx", "none.ini": "", "t/pytest.ini": "", "t/test_a.py": "", "checks.py": ""}))
 	var said strings.Builder
-	a := &app{err: &said}
+	a := &app{err: &said, lookup: noEnv}
 	for args, want := range map[string]string{"": "t checks.py", "-o testpaths=t": "t -c pytest.ini -o testpaths=t", "-c none.ini": "", "t/test_a.py": "",
 		"-o testpaths=":                          ". -o testpaths=",
 		"-xq t/test_a.py::test_b checks.py -k t": "t/test_a.py::test_b checks.py -x -q -k t", "--doctest-modules t": "t --doctest-modules", "--tb short t": "t --tb short",
@@ -128,3 +149,5 @@ func TestWithoutAPathPytestHasItsOwn(t *testing.T) {
 		t.Errorf("%s%+v", &said, p.settings)
 	}
 }
+
+func noEnv(string) (string, bool) { return "", false }

@@ -236,7 +236,7 @@ func harmless(text string) string {
 // missesFiles reports whether something looks as if files of the suite were not there.
 func missesFiles(rep *suiterun.Report) bool {
 	tells := func(text string) bool {
-		return slices.ContainsFunc([]string{"ModuleNotFoundError", "ImportError", "FileNotFoundError", "No such file or directory", "there is no "}, func(sign string) bool {
+		return slices.ContainsFunc([]string{"ModuleNotFoundError", "ImportError", "FileNotFoundError", "No such file or directory", "file or directory not found", "there is no "}, func(sign string) bool {
 			return strings.Contains(text, sign)
 		})
 	}

@@ -36,6 +36,11 @@ func TestPaths(file string, overrides []string, modules bool) (paths []string) {
 	return paths
 }
 
+// AddedOptions are the addopts of pytest in this directory, or in the file after -c.
+func AddedOptions(file string) []string {
+	return readConfig(cmp.Or(file, configIn("."))).words("addopts")
+}
+
 // SetsUpPytest reports whether a directory has a configuration of pytest.
 func SetsUpPytest(dir string) bool { return configIn(dir) != "" }
 

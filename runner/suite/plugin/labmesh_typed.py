@@ -29,11 +29,16 @@ class Typed:
         config.invocation_params = type(params)(args=self.args, plugins=None, dir=params.dir)
 
     def as_parsed(self, config: "Config") -> None:
-        """Is called when pytest knows what to collect."""
-        if not self.bare or config.option.file_or_dir != self.paths:
+        """Is called when pytest knows what to collect. Paths that stand in for none give way to any that its arguments name."""
+        named = list(config.option.file_or_dir)
+        if not self.bare or not set(self.paths) <= set(named):
             return
-        config.option.file_or_dir = []
-        if hasattr(config, "ArgsSource"):  # from pytest 7.2 on, which has a typing error in a name
+        for path in self.paths:
+            named.remove(path)
+        config.option.file_or_dir = named
+        if named:  # as after a flag of a plugin, after --pyargs, in addopts or in an @file: only pytest can tell them from values
+            config.args = named[:]
+        elif hasattr(config, "ArgsSource"):  # from pytest 7.2 on, which has a typing error in a name
             sources = config.ArgsSource
             directory = getattr(sources, "INVOCATION_DIR", None) or sources.INCOVATION_DIR
             config.args_source = directory if self.all and not config.getini("testpaths") else sources.TESTPATHS
