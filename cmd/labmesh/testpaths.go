@@ -11,8 +11,17 @@ import (
 
 // configuredPaths are the testpaths of pytest in this directory, by its arguments.
 func configuredPaths(args []string) []string {
+	if slices.ContainsFunc(pytestWords(args), func(w word) bool { return w.name == "--rootdir" && !isHere(w.value) }) {
+		return nil // they count only where pytest starts in its root
+	}
 	file, overrides := pytestConfig(args)
 	return detect.TestPaths(file, overrides, slices.Contains(args, "--pyargs"))
+}
+
+func isHere(dir string) bool {
+	here, _ := os.Stat(".") // what is not there is not the same
+	other, _ := os.Stat(dir)
+	return os.SameFile(here, other)
 }
 
 // defaultPaths are what runs where no path stands before --, with the arguments for pytest.

@@ -127,6 +127,7 @@ func TestWithoutAPathPytestHasItsOwn(t *testing.T) {
 	var said strings.Builder
 	a := &app{err: &said, lookup: noEnv}
 	for args, want := range map[string]string{"": "t checks.py", "-o testpaths=t": "t -c pytest.ini -o testpaths=t", "-c none.ini": "", "t/test_a.py": "",
+		"--rootdir t": ". --rootdir t", "--rootdir .": "t checks.py --rootdir .",
 		"-o testpaths=":                          ". -o testpaths=",
 		"-xq t/test_a.py::test_b checks.py -k t": "t/test_a.py::test_b checks.py -x -q -k t", "--doctest-modules t": "t --doctest-modules", "--tb short t": "t --tb short",
 		"--ignore t --cov t --data t": "t checks.py --ignore t --cov t --data t", "--own t t/test_a.py": "t checks.py --own t t/test_a.py",
