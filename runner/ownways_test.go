@@ -2,10 +2,13 @@ package runner_test
 
 import (
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/must"
 	"github.com/labmesh/labmesh/runner/suite"
 )
 
@@ -161,6 +164,27 @@ def pytest_addoption(parser):
 			t.Errorf("%+v: %+v", c, got.cases)
 		}
 	}
+}
+
+// TestPytestKeepsToTheCopy on a worker that has the project too: it cannot take one conftest.py twice. Values still name the original.
+func TestPytestKeepsToTheCopy(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const conftest = "def pytest_addoption(parser): parser.addoption('--data')\n"
+	home := t.TempDir()
+	must.Do(t, os.Mkdir(filepath.Join(home, "data"), 0o700))
+	for _, name := range []string{"conftest.py", "test_b.py"} {
+		must.Do(t, os.WriteFile(filepath.Join(home, name), []byte(conftest), 0o600))
+	}
+	b := newBed(t)
+	a := b.attempt(t, map[string]string{
+		"pytest.ini": "", "conftest.py": conftest, "test_b.py": "def test_b(): pass\n",
+		"test_a.py": "import os\ndef test_a(pytestconfig): assert os.path.isdir(pytestconfig.option.data)\n",
+	}, suite.Config{Framework: suite.Pytest, Paths: ids("test_a.py"), Args: []string{home + "/test_b.py::test_b", "--data", home + "/data"}, Share: &suite.Share{Parts: 1}})
+	a.Task.Spec.Env = map[string]string{labmesh.HomeVariable: home}
+	got := b.run(t, a)
+	got.want(t, "test_a.py::test_a", labmesh.TestPassed, "")
+	got.want(t, "test_b.py::test_b", labmesh.TestPassed, "")
 }
 
 // TestACheckOfAWholeRunIsNotMadeAfterAPart, where it goes by whether a path was typed.

@@ -399,6 +399,7 @@ def beginning(pytest: "ModuleType", typed: Typed, seat: Seat) -> object:
         @pytest.hookimpl(hookwrapper=True)
         def pytest_load_initial_conftests(self, early_config: "Config") -> "Iterator[None]":
             typed.as_invoked(early_config)
+            typed.keep_to_copy(early_config)
             seat.take(getattr(early_config.known_args_namespace, "numprocesses", None))
             yield
 

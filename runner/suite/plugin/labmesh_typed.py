@@ -3,10 +3,19 @@ import os
 import sys
 from typing import TYPE_CHECKING
 
+from labmesh_events import here
+
 if TYPE_CHECKING:
     from pytest import Config
 
 NO_PATH = "MESH_TEST_NO_PATH"  # is set where none was typed
+HOME = "MESH_TEST_HOME"  # where the project is on the machine of its user
+
+
+def in_copy(path: str) -> str:
+    """What an absolute path in the project is in its copy. Arguments keep such paths on a machine that has them."""
+    home = os.environ.get(HOME)
+    return here + path[len(home):] if home and (path + "/").startswith(home + "/") else path
 
 
 class Typed:
@@ -28,8 +37,20 @@ class Typed:
         params = config.invocation_params
         config.invocation_params = type(params)(args=self.args, plugins=None, dir=params.dir)
 
+    def keep_to_copy(self, config: "Config") -> None:
+        """Is called then too. pytest takes the value of an option that it does not know yet for a path, and would import the conftest.py
+        above the original besides its copy."""
+        early = config.known_args_namespace
+        early.file_or_dir = [in_copy(path) for path in early.file_or_dir]
+
     def as_parsed(self, config: "Config") -> None:
-        """Is called when pytest knows what to collect. Paths that stand in for none give way to any that its arguments name."""
+        """Is called when pytest knows what to collect."""
+        self._give_way(config)
+        if HOME in os.environ:
+            config.args = [in_copy(path) if os.path.exists(in_copy(path).partition("::")[0]) else path for path in config.args]
+
+    def _give_way(self, config: "Config") -> None:
+        """Paths that stand in for none give way to any that the arguments name."""
         named = list(config.option.file_or_dir)
         if not self.bare or not set(self.paths) <= set(named):
             return
