@@ -12,6 +12,7 @@ import (
 
 	"github.com/dustin/go-humanize/english"
 
+	"github.com/labmesh/labmesh/cmd/labmesh/detect"
 	"github.com/labmesh/labmesh/suite"
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
@@ -133,6 +134,9 @@ func takeArgs(a *app, f *testFlags, p *testPlan) error {
 		case "-n", "--numprocesses":
 			processes = w.value
 		}
+		if file, is := strings.CutPrefix(w.name, "@"); is {
+			detect.TakeFile(&p.Suite, file)
+		}
 		if slices.Contains(writingOptions, w.name) && len(f.artifacts) == 0 {
 			a.note("labmesh: what %s writes stays on the workers, a part for each interpreter: --artifact PATTERN brings it back, and --shards 1 keeps it whole", w.name)
 		}
@@ -148,6 +152,9 @@ func takeArgs(a *app, f *testFlags, p *testPlan) error {
 			}
 		case spread: // pytest does not get it
 		case located:
+			if strings.Contains(w.name, "config") || w.name == "-c" {
+				detect.TakeFile(&p.Suite, w.value)
+			}
 			keep = append(keep, w.name+seam(w.name)+p.FromRoot(w.value))
 		default:
 			if w.name == "--cov" && w.valued {

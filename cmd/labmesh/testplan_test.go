@@ -92,6 +92,16 @@ func TestWithoutAPathAllOfAProjectRuns(t *testing.T) {
 	}
 }
 
+func TestFilesThatPytestIsToReadGoAlong(t *testing.T) {
+	t.Chdir(tree(t, map[string]string{"t/test_a.py": "", "ci/my.ini": "", "cov.cfg": "", "args.txt": "", "big.csv": ""}))
+	f := &testFlags{}
+	p := must.Get(f.plan([]string{"t"}, strings.Fields("-c ci/my.ini --cov-config=cov.cfg @args.txt @none --ignore big.csv")))(t)
+	must.Do(t, takeArgs(&app{err: new(strings.Builder)}, f, &p))
+	if got := strings.Join(slices.Concat(p.Ship, p.Asked), " "); got != "t ci/my.ini cov.cfg args.txt !/t !/ci/my.ini !/cov.cfg !/args.txt" {
+		t.Errorf("%s", got)
+	}
+}
+
 // TestPathsThatStandInMayGiveWay: only pytest can tell a path from the value of an option, and find a module.
 func TestPathsThatStandInMayGiveWay(t *testing.T) {
 	for _, c := range []struct{ file, text, args, want string }{

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/labmesh/labmesh/content/pack"
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
 
@@ -83,6 +84,19 @@ func TakeNamed(p *Suite, named []Use) (taken []Use) {
 		}
 	}
 	return taken
+}
+
+// TakeFile has a file go along that the framework is told to read, if it is in the root.
+func TakeFile(p *Suite, file string) {
+	abs, _ := filepath.Abs(file) // without it the file is not below
+	rel, err := filepath.Rel(p.Root, abs)
+	if rel = filepath.ToSlash(rel); err != nil || !filepath.IsLocal(rel) || !isFile(abs) {
+		return
+	}
+	p.Asked = append(p.Asked, "!/"+pack.Literal(rel))
+	if len(p.Ship) > 0 && !slices.Contains(p.Ship, rel) {
+		p.Ship = append(p.Ship, rel)
+	}
 }
 
 // throughLink reports whether a path below root is a link, or leads through one.
