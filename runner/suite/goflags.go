@@ -13,6 +13,9 @@ var goValued = strings.Fields(`C asmflags bench benchtime blockprofile blockprof
 	cpu cpuprofile exec fuzz fuzzminimizetime fuzztime gccgoflags gcflags installsuffix ldflags list memprofile memprofilerate mod modfile
 	mutexprofile mutexprofilefraction o outputdir overlay p parallel pgo pkgdir run shuffle skip tags timeout toolexec trace vet`)
 
+// goSwitches are those without a value.
+var goSwitches = strings.Fields("a artifacts asan benchmem buildvcs c cover failfast fullpath json linkshared modcacherw msan n race short trimpath v work x")
+
 // goSelects are those that decide which packages and test files there are.
 var goSelects = strings.Fields("asan compiler installsuffix mod modfile msan overlay race tags")
 
@@ -50,6 +53,10 @@ func splitArgs(args []string) (f goFlags) {
 			break
 		}
 		name, value, has := goFlag(arg)
+		if name == "" && len(f.rest) == 0 { // no flag may be left between it and the packages, and Go would take it for one
+			f.own = append([]string{"-args"}, args[i:]...)
+			break
+		}
 		if !has && slices.Contains(goValued, name) && i+1 < len(args) {
 			i++
 			value, arg = args[i], arg+"="+args[i]
@@ -187,6 +194,25 @@ func CheckGo(args []string) error {
 		return fmt.Errorf("%s: it takes a value", f.bare)
 	}
 	return nil
+}
+
+// GoPackages parts arguments into what go test takes for packages where none stand before them, and all others.
+func GoPackages(args []string) (packages, others []string) {
+	for i := 0; i < len(args); i++ {
+		switch name, _, has := goFlag(args[i]); {
+		case !strings.HasPrefix(args[i], "-"):
+			end := i
+			for end < len(args) && !strings.HasPrefix(args[end], "-") {
+				end++
+			}
+			return args[i:end], slices.Concat(args[:i], args[end:])
+		case slices.Contains(goValued, name) && !has:
+			i++
+		case !slices.Contains(goValued, name) && !slices.Contains(goSwitches, name):
+			return nil, args // it is for the tests, and so is what follows
+		}
+	}
+	return nil, args
 }
 
 // GoCover is what arguments for go test say of coverage.

@@ -164,6 +164,9 @@ func TestGoArguments(t *testing.T) {
 			t.Errorf("%s: Go would not get to refuse it", args)
 		}
 	}
+	if f := splitArgs(strings.Fields("-v -skip A ./b -race")); f.rest != nil || strings.Join(f.own, " ") != "-args ./b -race" {
+		t.Errorf("a word after flags that are taken out: %+v", f)
+	}
 	if f := splitArgs(strings.Fields("-v=F -json=maybe -failfast=False")); f.on("failfast") || strings.Join(f.rest, " ") != "-json=maybe -failfast=False" {
 		t.Errorf("%+v", f)
 	}
