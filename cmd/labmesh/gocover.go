@@ -27,6 +27,9 @@ func (f *testFlags) goArgs(a *app, p *testPlan) error {
 	if err := chunks.CheckGo(p.Args); err != nil {
 		return usagef("%w", err)
 	}
+	if words, _ := chunks.GoPackages(p.Args); len(words) > 0 {
+		a.note("labmesh: %s follows the flags, so the test programs get it as an argument; packages stand before --", printable(words[0]))
+	}
 	flags := orElse(a.getenv("GOFLAGS"), goWritten(a, "GOFLAGS"))
 	for _, given := range f.env {
 		if value, is := strings.CutPrefix(given, "GOFLAGS="); is {

@@ -235,9 +235,17 @@ func (f *testFlags) unittestArgs(p *testPlan) error {
 			keep = append(keep, w.given...)
 		}
 	}
+	for i, arg := range keep {
+		if !strings.HasPrefix(arg, "-") && arg != "discover" && (i == 0 || !unittestValued.MatchString(keep[i-1])) {
+			return usagef("%s: tests stand before --, and options of unittest after it", arg)
+		}
+	}
 	p.Args = keep
 	return nil
 }
+
+// unittestValued is an option of unittest whose value is the next argument. It may follow others, or be cut short.
+var unittestValued = regexp.MustCompile(`^(-[bcfqv]*[kp]|--p\w*)$`)
 
 // seam is what stands between an option and its value in one argument.
 func seam(name string) string {

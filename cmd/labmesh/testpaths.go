@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/labmesh/labmesh/cmd/labmesh/detect"
+	chunks "github.com/labmesh/labmesh/runner/suite"
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
 
@@ -38,6 +39,10 @@ func (f *testFlags) defaultPaths(a *app, rest []string) (paths, args []string, e
 		paths = nil // other frameworks do not read its configuration
 	}
 	misplaced := len(rest) > 0 && !strings.HasPrefix(rest[0], "-")
+	ofGo := len(paths) == 0 && orElse(f.framework, string(suiterun.Go)) == string(suiterun.Go) && detect.ModuleIn(".") != ""
+	if packages, others := chunks.GoPackages(rest); ofGo && !misplaced && len(packages) > 0 {
+		return packages, others, nil
+	}
 	if named, _ := pathsAmong(rest); len(paths)+len(named) == 0 && !misplaced && detect.IsProject(".") {
 		f.standIn(a, "no path was given, so all tests below this directory run", rest)
 		return []string{"."}, rest, nil

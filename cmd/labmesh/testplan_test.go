@@ -92,6 +92,33 @@ func TestWithoutAPathAllOfAProjectRuns(t *testing.T) {
 	}
 }
 
+func TestWithoutAPathGoTakesPackagesAmongItsFlags(t *testing.T) {
+	t.Chdir(tree(t, map[string]string{"go.mod": "module m", "a/a_test.go": ""}))
+	for args, want := range map[string]string{
+		"-race ./a/... m/b -run X": "./a/... m/b -- -race -run X", "-tags a -count=1 ./a": "./a -- -tags a -count=1",
+		"-run m/b": ". -- -run m/b", "-data m/b": ". -- -data m/b", "-v -args m/b": ". -- -v -args m/b",
+	} {
+		paths, rest, err := new(testFlags).defaultPaths(&app{err: new(strings.Builder), lookup: noEnv}, strings.Fields(args))
+		if got := strings.Join(slices.Concat(paths, []string{"--"}, rest), " "); got != want {
+			t.Errorf("%s: %s, %v", args, got, err)
+		}
+	}
+}
+
+func TestNamesAmongTheOptionsOfUnittestAreRefused(t *testing.T) {
+	t.Parallel()
+	for args, refused := range map[string]bool{
+		"-v tests.test_a": true, "-k a tests.test_a": true, "discover tests": true,
+		"discover -p a.py": false, "-bk a": false, "--patt a.py": false, "--durations 3 -v": false,
+	} {
+		p := testPlan{}
+		p.Args = strings.Fields(args)
+		if err := new(testFlags).unittestArgs(&p); (exitCode(err) == exitUsage) != refused {
+			t.Errorf("%s: %v", args, err)
+		}
+	}
+}
+
 func TestFilesThatPytestIsToReadGoAlong(t *testing.T) {
 	t.Chdir(tree(t, map[string]string{"t/test_a.py": "", "ci/my.ini": "", "cov.cfg": "", "args.txt": "", "big.csv": ""}))
 	f := &testFlags{}
