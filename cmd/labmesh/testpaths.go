@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -30,21 +31,22 @@ func (f *testFlags) defaultPaths(a *app, rest []string) (paths, args []string, e
 	if f.command != "" {
 		return nil, nil, usagef("labmesh test: name the test files after the --command, or . where it finds them itself")
 	}
-	paths = configuredPaths(rest)
+	added, _ := splitWords(a.getenv(addedOptions)) // asHere says what is wrong with them
+	all := slices.Concat(added, rest)
+	paths = configuredPaths(all)
 	said := "the testpaths of pytest: " + shorten(printable(strings.Join(paths, " ")), testNameChars)
-	if file, _ := pytestConfig(rest); len(paths) == 0 && file == "" && detect.SetsUpPytest(".") {
+	if file, _ := pytestConfig(all); len(paths) == 0 && file == "" && detect.SetsUpPytest(".") {
 		paths, said = []string{"."}, "pytest has no testpaths, so all tests below this directory run"
 	}
 	if orElse(f.framework, string(suiterun.Pytest)) != string(suiterun.Pytest) {
 		paths = nil // other frameworks do not read its configuration
 	}
 	misplaced := len(rest) > 0 && !strings.HasPrefix(rest[0], "-")
-	ofGo := len(paths) == 0 && orElse(f.framework, string(suiterun.Go)) == string(suiterun.Go) && detect.ModuleIn(".") != ""
-	if packages, others := chunks.GoPackages(rest); ofGo && !misplaced && len(packages) > 0 {
+	if packages, others := f.packagesAmong(rest); len(paths) == 0 && !misplaced && len(packages) > 0 {
 		return packages, others, nil
 	}
 	if named, _ := pathsAmong(rest); len(paths)+len(named) == 0 && !misplaced && detect.IsProject(".") {
-		f.standIn(a, "no path was given, so all tests below this directory run", rest)
+		f.standIn(a, "no path was given, so all tests below this directory run", all)
 		return []string{"."}, rest, nil
 	}
 	f.framework = orElse(f.framework, string(suiterun.Pytest))
@@ -57,7 +59,7 @@ func (f *testFlags) defaultPaths(a *app, rest []string) (paths, args []string, e
 	if named, others := pathsAmong(rest); len(named) > 0 { // pytest passes over its testpaths then
 		return named, others, nil
 	}
-	f.standIn(a, said, rest)
+	f.standIn(a, said, all)
 	if file := detect.Shadowed(paths); file != "" {
 		rest = append([]string{"-c", file}, rest...)
 	}
@@ -67,13 +69,26 @@ func (f *testFlags) defaultPaths(a *app, rest []string) (paths, args []string, e
 // standIn says what runs where no path was typed, and has the workers leave that out where pytest finds paths among its arguments.
 func (f *testFlags) standIn(a *app, said string, args []string) {
 	file, _ := pytestConfig(args)
-	all := slices.Concat(detect.AddedOptions(file), strings.Fields(a.getenv("PYTEST_ADDOPTS")), args)
+	all := slices.Concat(detect.AddedOptions(file), args)
 	mayBePath := func(w word) bool { return !strings.HasPrefix(w.name, "-") }
 	if orElse(f.framework, string(suiterun.Pytest)) == string(suiterun.Pytest) && detect.ModuleIn(".") == "" && slices.ContainsFunc(pytestWords(all), mayBePath) {
 		said += ", unless the arguments of pytest name others"
 	}
 	a.note("labmesh: %s", said)
 	f.env = append(slices.Clone(f.env), testNoPath+"=1")
+}
+
+// packagesAmong parts the arguments of go test into packages of the module here and all others.
+func (f *testFlags) packagesAmong(args []string) (packages, others []string) {
+	module := detect.ModuleIn(".")
+	packages, others = chunks.GoPackages(args)
+	foreign := func(word string) bool {
+		return !strings.HasPrefix(word, ".") && !filepath.IsAbs(word) && !strings.HasPrefix(word, module)
+	}
+	if module == "" || orElse(f.framework, string(suiterun.Go)) != string(suiterun.Go) || slices.ContainsFunc(packages, foreign) {
+		return nil, args
+	}
+	return packages, others
 }
 
 // pytestSwitches are options without a value, besides those of pytestOptions.

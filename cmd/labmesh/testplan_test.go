@@ -96,7 +96,7 @@ func TestWithoutAPathGoTakesPackagesAmongItsFlags(t *testing.T) {
 	t.Chdir(tree(t, map[string]string{"go.mod": "module m", "a/a_test.go": ""}))
 	for args, want := range map[string]string{
 		"-race ./a/... m/b -run X": "./a/... m/b -- -race -run X", "-tags a -count=1 ./a": "./a -- -tags a -count=1",
-		"-run m/b": ". -- -run m/b", "-data m/b": ". -- -data m/b", "-v -args m/b": ". -- -v -args m/b",
+		"-n 4": ". -- -n 4", "-run m/b": ". -- -run m/b", "-data m/b": ". -- -data m/b", "-v -args m/b": ". -- -v -args m/b",
 	} {
 		paths, rest, err := new(testFlags).defaultPaths(&app{err: new(strings.Builder), lookup: noEnv}, strings.Fields(args))
 		if got := strings.Join(slices.Concat(paths, []string{"--"}, rest), " "); got != want {
@@ -177,6 +177,10 @@ func TestWithoutAPathPytestHasItsOwn(t *testing.T) {
 		if slices.Contains(f.env, "MESH_TEST_NO_PATH=1") == named {
 			t.Errorf("%s: workers get %q", args, f.env)
 		}
+	}
+	added := &app{err: &said, lookup: func(name string) (string, bool) { return "-o testpaths=checks.py", name == addedOptions }}
+	if got, _, err := new(testFlags).defaultPaths(added, nil); !slices.Equal(got, []string{"checks.py"}) {
+		t.Errorf("with %s: %q, %v", addedOptions, got, err)
 	}
 	if _, _, err := (&testFlags{command: "tool {junit}"}).defaultPaths(a, nil); exitCode(err) != exitUsage || !strings.Contains(err.Error(), "after the --command, or .") {
 		t.Errorf("a command without paths: %v", err)
