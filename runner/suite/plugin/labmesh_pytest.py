@@ -695,7 +695,7 @@ def main():
     code, failed_by, part, watch, fixtures = 0, "", False, Stopwatch(helpers.clock), Fixtures()
     if paths:
         plugin = Plugin(pytest, helpers, plan, events, watch, Chance(plan.get("hash_seed", "")), fixtures, Claims)
-        own, typed, seat = sys.argv[:], Typed(paths, given), Seat(plan.get("repository", ""))
+        own, typed, seat = sys.argv[:], Typed(paths, given, helpers.here), Seat(plan.get("repository", ""))
         typed.as_process()
         plugins = [plugin, plugin.chance, seat, beginning(pytest, typed, seat), hooks(pytest, plugin, typed, seat, needs, cover, machine),
                    Listing(), Shortcuts(), Restarts(own, typed.args)]

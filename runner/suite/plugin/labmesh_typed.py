@@ -3,8 +3,6 @@ import os
 import sys
 from typing import TYPE_CHECKING
 
-from labmesh_events import here
-
 if TYPE_CHECKING:
     from pytest import Config
 
@@ -12,18 +10,13 @@ NO_PATH = "MESH_TEST_NO_PATH"  # is set where none was typed
 HOME = "MESH_TEST_HOME"  # where the project is on the machine of its user
 
 
-def in_copy(path: str) -> str:
-    """What an absolute path in the project is in its copy. Arguments keep such paths on a machine that has them."""
-    home = os.environ.get(HOME)
-    return here + path[len(home):] if home and (path + "/").startswith(home + "/") else path
-
-
 class Typed:
     """The command line without the options of labmesh. pytest is told its paths all the same: each interpreter must have the same."""
 
-    def __init__(self, paths: "list[str]", given: "list[str]") -> None:
+    def __init__(self, paths: "list[str]", given: "list[str]", here: str) -> None:
         self.bare, self.all = bool(os.environ.get(NO_PATH)), paths == ["."]
         self.paths, self.given = paths, given
+        self.home, self.here = os.environ.get(HOME, ""), here
         self.args = ([] if self.bare else paths) + given
 
     def as_process(self) -> None:
@@ -41,13 +34,17 @@ class Typed:
         """Is called then too. pytest takes the value of an option that it does not know yet for a path, and would import the conftest.py
         above the original besides its copy."""
         early = config.known_args_namespace
-        early.file_or_dir = [in_copy(path) for path in early.file_or_dir]
+        early.file_or_dir = [self._in_copy(path) for path in early.file_or_dir]
+
+    def _in_copy(self, path: str) -> str:
+        """What an absolute path in the project is in its copy. Arguments keep such paths on a machine that has them."""
+        return self.here + path[len(self.home):] if self.home and (path + "/").startswith(self.home + "/") else path
 
     def as_parsed(self, config: "Config") -> None:
         """Is called when pytest knows what to collect."""
         self._give_way(config)
-        if HOME in os.environ:
-            config.args = [in_copy(path) if os.path.exists(in_copy(path).partition("::")[0]) else path for path in config.args]
+        if self.home:
+            config.args = [self._in_copy(path) if os.path.exists(self._in_copy(path).partition("::")[0]) else path for path in config.args]
 
     def _give_way(self, config: "Config") -> None:
         """Paths that stand in for none give way to any that the arguments name."""
