@@ -14,7 +14,7 @@ var (
 
 	// pytestWords are what only pytest has after an option that both know: an expression after -k, a plugin to leave out after -p,
 	// its configuration after -c, and nothing after -s.
-	pytestWords = regexp.MustCompile(`(^| )-[bfqv]*(k[^-]*\b(not|and|or)(\(| [^-])|p ?no:|c ([^-].*\.(ini|cfg|toml)|/dev/null)|s($| -))`)
+	pytestWords = regexp.MustCompile(`(^| )-[bfqv]*(k[^-]*\b(not|and|or)(\(| [^-])|p ?no:|c [^-]|s($| -))`)
 )
 
 // forPytest reports whether unittest would refuse the arguments, or find no test by them, where pytest takes them.

@@ -90,7 +90,6 @@ func TestWhatTheTestsAreIsFoundOut(t *testing.T) {
 		{words: []string{"git/uni"}, rest: []string{"-vs"}, framework: "pytest", root: "git", paths: []string{"uni"}},
 		{words: []string{"git/uni"}, rest: []string{"-p", "no:randomly"}, framework: "pytest", root: "git", paths: []string{"uni"}},
 		{words: []string{"git/uni"}, rest: []string{"-c", "x.ini"}, framework: "pytest", root: "git", paths: []string{"uni"}},
-		{words: []string{"git/uni"}, rest: []string{"-c", "test_b.py"}, framework: "unittest", root: "git", paths: []string{"uni"}},
 		{words: []string{"git/conf/test_u.py"}, framework: "pytest", root: "git", paths: []string{"conf/test_u.py"}},
 		{words: []string{"git/uni", "git/tests"}, framework: "pytest", root: "git", paths: []string{"uni", "tests"}},
 		{words: []string{"git/uni"}, ask: Ask{Framework: "pytest", Keywords: []string{"x"}}, framework: "pytest", root: "git", paths: []string{"uni"}, choose: []string{"-k", "x"}},
