@@ -35,7 +35,7 @@ func (f *testFlags) defaultPaths(a *app, rest []string) (paths, args []string, e
 	all := slices.Concat(added, rest)
 	paths = configuredPaths(all)
 	said := "the testpaths of pytest: " + shorten(printable(strings.Join(paths, " ")), testNameChars)
-	if file, _ := pytestConfig(all); len(paths) == 0 && file == "" && detect.SetsUpPytest(".") {
+	if file, _ := pytestConfig(rest); len(paths) == 0 && file == "" && detect.SetsUpPytest(".") {
 		paths, said = []string{"."}, "pytest has no testpaths, so all tests below this directory run"
 	}
 	if orElse(f.framework, string(suiterun.Pytest)) != string(suiterun.Pytest) {

@@ -178,9 +178,11 @@ func TestWithoutAPathPytestHasItsOwn(t *testing.T) {
 			t.Errorf("%s: workers get %q", args, f.env)
 		}
 	}
-	added := &app{err: &said, lookup: func(name string) (string, bool) { return "-o testpaths=checks.py", name == addedOptions }}
-	if got, _, err := new(testFlags).defaultPaths(added, nil); !slices.Equal(got, []string{"checks.py"}) {
-		t.Errorf("with %s: %q, %v", addedOptions, got, err)
+	for options, want := range map[string]string{"-o testpaths=checks.py": "checks.py", "-c none.ini": "."} {
+		added := &app{err: &said, lookup: func(name string) (string, bool) { return options, name == addedOptions }}
+		if got, _, err := new(testFlags).defaultPaths(added, nil); strings.Join(got, " ") != want {
+			t.Errorf("%s=%s: %q, %v", addedOptions, options, got, err)
+		}
 	}
 	if _, _, err := (&testFlags{command: "tool {junit}"}).defaultPaths(a, nil); exitCode(err) != exitUsage || !strings.Contains(err.Error(), "after the --command, or .") {
 		t.Errorf("a command without paths: %v", err)
