@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/url"
+	"unicode/utf8"
 
 	"github.com/labmesh/labmesh"
 )
@@ -66,6 +68,27 @@ type Artifact struct {
 	Executable bool   `json:"executable,omitempty"`
 	Link       string `json:"link,omitempty"`      // where a symbolic link leads; it stays inside the tree
 	Directory  bool   `json:"directory,omitempty"` // an empty one
+	// JSON cannot hold a name that is not UTF-8. Then these two have Path and Link whole, escaped as in a URL.
+	EscapedPath string `json:"escaped_path,omitempty"`
+	EscapedLink string `json:"escaped_link,omitempty"`
+}
+
+// Escape prepares f for JSON.
+func (f *Artifact) Escape() {
+	if !utf8.ValidString(f.Path) || !utf8.ValidString(f.Link) {
+		f.EscapedPath, f.EscapedLink = (&url.URL{Path: f.Path}).EscapedPath(), (&url.URL{Path: f.Link}).EscapedPath()
+	}
+}
+
+// Unescape restores the names that JSON has changed.
+func (f *Artifact) Unescape() error {
+	if f.EscapedPath == "" {
+		return nil
+	}
+	var errPath, errLink error
+	f.Path, errPath = url.PathUnescape(f.EscapedPath)
+	f.Link, errLink = url.PathUnescape(f.EscapedLink)
+	return errors.Join(errPath, errLink)
 }
 
 // AppendChunk appends a chunk to a body of POST /api/bundles/chunks: its size as

@@ -187,6 +187,9 @@ func (c *Client) Artifacts(ctx context.Context, id labmesh.TaskID) (api.Artifact
 func (c *Client) ArtifactsOf(ctx context.Context, id labmesh.TaskID, attempt int) (api.Artifacts, error) {
 	var list api.Artifacts
 	err := c.do(ctx, call{method: http.MethodGet, path: taskPath(id) + "/artifacts", query: ofAttempt(attempt), out: &list, timeout: uploadTimeout})
+	for i := 0; err == nil && i < len(list.Files); i++ {
+		err = list.Files[i].Unescape()
+	}
 	return list, err
 }
 

@@ -3,6 +3,7 @@ package lab_test
 import (
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -100,6 +101,24 @@ func TestBytecodeComesBackOnlyByName(t *testing.T) {
 		typedIn(t, n, dir, 0, "test", ".", "--artifact", pattern, "--artifacts-dir", back, "--env", "PYTHONDONTWRITEBYTECODE=")
 		if got, err := os.ReadDir(back); len(got) != 1 || got[0].Name() != want {
 			t.Errorf("%s: %v, %v", pattern, got, err)
+		}
+	}
+}
+
+func TestFilesWithNamesInLatin1ComeBack(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS != "linux" {
+		t.Skip("other systems refuse such names")
+	}
+	n := start(t, lab.Config{Nodes: 1, Slots: 1}).Nodes[0]
+	dir := projectOf(t, map[string]string{
+		"check.sh": `mkdir out; printf one >"$(printf 'out/50%% \350')"; printf two >"$(printf 'out/50%% \351')"
+ln -s "$(printf '50%% \351')" out/link; echo '<testsuite><testcase name="a"/></testsuite>' >"$1"`,
+	})
+	typedIn(t, n, dir, 0, "test", "--artifact", "out", "--command", "sh {file} {junit}", "check.sh")
+	for name, want := range map[string]string{"50% \xe8": "one", "50% \xe9": "two", "link": "two"} {
+		if got, err := os.ReadFile(filepath.Join(dir, "out", name)); string(got) != want {
+			t.Errorf("%q has %q, want %q: %v", name, got, want, err)
 		}
 	}
 }

@@ -163,5 +163,7 @@ func (s *outputs) haveOutputs(ctx context.Context, id labmesh.TaskID, tree strin
 }
 
 func artifact(f *content.File) api.Artifact {
-	return api.Artifact{Path: f.Path, Bytes: f.Size, Executable: f.Kind == content.Executable, Link: f.Target, Directory: f.Kind == content.EmptyDir}
+	a := api.Artifact{Path: f.Path, Bytes: f.Size, Executable: f.Kind == content.Executable, Link: f.Target, Directory: f.Kind == content.EmptyDir}
+	a.Escape()
+	return a
 }

@@ -226,7 +226,7 @@ class Client:
 
     def open_artifact(self, task: TaskRef, path: str, *, attempt: Optional[int] = None) -> IO[bytes]:
         """One of these files, to be read and closed."""
-        target = f"{_task_path(task)}/artifacts/{quote(path)}"
+        target = f"{_task_path(task)}/artifacts/{quote(path, errors='surrogateescape')}"
         return self._transport.open(target, query=_of_attempt(attempt), timeout=FETCH_SECONDS)
 
     def download(
@@ -258,7 +258,7 @@ class Client:
             target.mkdir(parents=True, exist_ok=True)
             return target
         target.parent.mkdir(parents=True, exist_ok=True)
-        part = target.with_name(f".{target.name}.{uuid.uuid4().hex[:8]}.part")
+        part = target.with_name(f".labmesh-{uuid.uuid4().hex}.part")  # its own name may be as long as any can be
         try:
             if file.link is not None:
                 if os.path.isabs(file.link) or not _inside(target.parent / file.link, root):

@@ -13,6 +13,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timezone
 from typing import Any, Literal, Optional, TypedDict
+from urllib.parse import unquote
 
 JSON = Mapping[str, Any]
 """A JSON object."""
@@ -387,6 +388,11 @@ def query_of(said: JSON) -> QueryResult:
     )
 
 
+def _name(file: JSON, key: str) -> str:
+    """A name as ``os.listdir`` has it, also one that is not UTF-8."""
+    return unquote(file.get("escaped_" + key, ""), errors="surrogateescape") or str(file.get(key) or "")
+
+
 def artifacts_of(said: JSON) -> Artifacts:
     return Artifacts(
         task_id=said["task_id"],
@@ -394,10 +400,10 @@ def artifacts_of(said: JSON) -> Artifacts:
         bytes=said["bytes"],
         files=tuple(
             Artifact(
-                path=f["path"],
+                path=_name(f, "path"),
                 bytes=f.get("bytes", 0),
                 executable=bool(f.get("executable")),
-                link=f.get("link") or None,
+                link=_name(f, "link") or None,
                 directory=bool(f.get("directory")),
             )
             for f in said.get("files") or ()

@@ -1,5 +1,7 @@
 import io
 import json
+import os
+import sys
 import tempfile
 import threading
 import time
@@ -361,6 +363,21 @@ class Downloads(unittest.TestCase):
         self.assertEqual(node.requests[1].query, {"attempt": "2"})
         self.assertEqual(node.client().download("t1", self.dir, "*.txt"), [])
         self.assertEqual(node.client().download("t1", self.dir, ".labmesh/*"), [self.dir / ".labmesh/stdout"])
+
+    def test_a_name_may_be_as_long_as_the_disk_allows(self) -> None:
+        self.node([{"path": "n" * 255, "bytes": 5}]).client().download("t1", self.dir)
+        self.assertEqual((self.dir / ("n" * 255)).read_bytes(), b"hello")
+
+    @unittest.skipUnless(sys.platform == "linux", "other systems refuse such names")
+    def test_a_name_in_latin_1_comes_as_it_is(self) -> None:
+        node = self.node([
+            {"path": "caf\ufffd", "escaped_path": "caf%E9", "bytes": 5},
+            {"path": "l", "escaped_path": "l", "link": "caf\ufffd", "escaped_link": "caf%E9"},
+        ])
+        node.client().download("t1", self.dir)
+        self.assertEqual(sorted(os.listdir(os.fsencode(self.dir))), [b"caf\xe9", b"l"])
+        self.assertEqual((self.dir / "l").read_bytes(), b"hello")
+        self.assertEqual(node.requests[1].path, "/api/tasks/t1/artifacts/caf%E9")
 
     def test_nothing_is_written_elsewhere(self) -> None:
         (self.dir / "in").mkdir()

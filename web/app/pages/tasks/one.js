@@ -84,6 +84,9 @@ function Attempts({ id, of, hosts }) {
   ]} />`;
 }
 
+/** @param {{path: string, escaped_path?: string}} file */
+const inURL = (file) => file.escaped_path ?? file.path.split("/").map(encodeURIComponent).join("/");
+
 /** @param {{path: string}} props */
 function Artifacts({ path }) {
   const { data, error, reload } = useData((signal) => get(`${path}/artifacts`, {}, signal), [path]);
@@ -91,10 +94,10 @@ function Artifacts({ path }) {
   if (data && !files.length) return null;
   return html`<${Section} title="Files that it left" aside=${data && counted(files.length, "file")}>
     <${Trouble} error=${error} retry=${reload} />
-    ${!data ? !error && html`<${Loading} />` : html`<${Table} label="Files" rows=${shown} id=${(/** @type {any} */ f) => f.path} columns=${[
-      { name: "file", wide: true, cell: (/** @type {any} */ f) => html`<a download href=${url(`${path}/artifacts/${f.path.split("/").map(encodeURIComponent).join("/")}`, { attempt: data.attempt })}>${f.path}</a>${f.link && html` <span class="dim">→ ${f.link}</span>`}` },
+    ${!data ? !error && html`<${Loading} />` : html`<${Table} label="Files" rows=${shown} id=${inURL} columns=${[
+      { name: "file", wide: true, cell: (/** @type {any} */ f) => html`<a download href=${url(`${path}/artifacts/${inURL(f)}`, { attempt: data.attempt })}>${f.path}</a>${f.link && html` <span class="dim">→ ${f.link}</span>`}` },
       { name: "size", num: true, cell: (/** @type {any} */ f) => bytes(f.bytes) },
-    ]} />${shown.length < files.length && html`<p class="dim">${count(shown.length)} of ${count(files.length)}. The others come with labmesh fetch.</p>`}`}<//>`;
+    ]} />${shown.length < files.length && html`<p class="dim">${count(shown.length)} of ${count(files.length)}. The others come with labmesh artifacts.</p>`}`}<//>`;
 }
 
 /** @param {{task: Task}} props */
