@@ -259,6 +259,7 @@ type testPlan struct {
 	followed bool            // it was submitted by another command
 	foreign  bool            // and with another key
 	settings detect.Settings // of pytest
+	appended bool            // its command ends with arguments that came after --
 }
 
 // plan finds out what is to be run, and how.
@@ -271,6 +272,7 @@ func (f *testFlags) plan(words, rest []string) (p testPlan, err error) {
 		if ask.Command, err = commandWords(f.command, rest); err != nil {
 			return p, err
 		}
+		p.appended = len(rest) > 0
 		if cmp.Or(f.keywords...) != "" {
 			return p, usagef("-k: a --command chooses its tests itself: put it in there")
 		}

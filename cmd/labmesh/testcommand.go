@@ -1,16 +1,21 @@
 package main
 
 import (
+	"cmp"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
 )
 
+const quotes = `\\.|'[^']*'|"([^"\\]|\\.)*"`
+
 var (
-	quotedText = regexp.MustCompile(`(?s)\\.|'[^']*'|"([^"\\]|\\.)*"`)
+	quotedText = regexp.MustCompile(`(?s)` + quotes)
+	// comment also finds what is quoted, where a # begins none.
+	comment = regexp.MustCompile(`(?s)` + quotes + `|(^|\s)#[^\n]*`)
 	// shellSyntax is what only a shell makes sense of. Signs within a word, as in --grep a|b, and the ; of find stay arguments.
-	shellSyntax = regexp.MustCompile(`^\s*[A-Za-z_]\w*=|\s(&&|\|\|?|&|<)\s|\S;\s|\s[12]?>[^=]|>\{junit\}`)
+	shellSyntax = regexp.MustCompile(`^\s*([A-Za-z_]\w*=|\(|exec\s|\S*(;|&&))|\s(&&|\|\|?|&|<)\s|\S;\s|\s[12]?>[^=]|\s</dev/null|>\{junit\}`)
 )
 
 // commandWords is a --command with the arguments after --, as a worker starts it.
@@ -19,14 +24,17 @@ func commandWords(line string, rest []string) ([]string, error) {
 		line = strings.ReplaceAll(line, "{junit}.xml", "{junit}")
 	}
 	words, err := splitWords(line)
+	if code := withoutComments(line); err != nil && forShell(code) { // an apostrophe in a comment is no quote
+		line = code
+		words, err = splitWords(line)
+	}
 	if err != nil {
 		return nil, usagef("--command: %w", err)
 	}
 	if !slices.ContainsFunc(words, func(w string) bool { return strings.Contains(w, "{junit}") }) {
 		return nil, usagef("--command %q: it needs {junit}, where the program writes its results", line)
 	}
-	bare := quotedText.ReplaceAllString(line, "''")
-	if !shellSyntax.MatchString(bare) && (!strings.Contains(bare, " ; ") || words[0] == "find") {
+	if !forShell(line) {
 		return append(words, rest...), nil
 	}
 	line = ownProgram.ReplaceAllString(strings.TrimSpace(line), "$1./{file}")
@@ -34,6 +42,57 @@ func commandWords(line string, rest []string) ([]string, error) {
 		line += " " + shellWord(arg)
 	}
 	return []string{"sh", "-c", line}, nil
+}
+
+// forShell reports whether a --command needs a shell to read it.
+func forShell(line string) bool {
+	bare := unquoted(line)
+	return shellSyntax.MatchString(bare) || strings.Contains(bare, " ; ") && strings.Fields(bare)[0] != "find"
+}
+
+// unquoted is a line without what is in quotes, but for the names that labmesh replaces.
+func unquoted(line string) string {
+	return quotedText.ReplaceAllStringFunc(line, func(text string) string {
+		return cmp.Or(strings.Join(placeholder.FindAllString(text, -1), ""), "''")
+	})
+}
+
+func withoutComments(line string) string {
+	return comment.ReplaceAllStringFunc(line, func(text string) string {
+		if strings.HasPrefix(strings.TrimSpace(text), "#") {
+			return ""
+		}
+		return text
+	})
+}
+
+var (
+	placeholder = regexp.MustCompile(`\{(junit|files?)\}`)
+	separator   = regexp.MustCompile(`&&|\|\|?|;|\n`)
+	ownShell    = regexp.MustCompile(`^\s*(\S*/)?(ba|da|z)?sh\s+(-\w+\s+)*-\w*c\s`)
+	shellArg    = regexp.MustCompile(`\$\{?[0-9@*]`)
+)
+
+// strayArguments says where the arguments after -- go, if that may not be the program that runs the tests.
+func strayArguments(line string) string {
+	line = strings.TrimSpace(line)
+	code := withoutComments(line)
+	if !forShell(code) {
+		if ownShell.MatchString(line) && !shellArg.MatchString(line) {
+			return "the shell, whose line does not read them"
+		}
+		return ""
+	}
+	if withoutComments(line+" word") == code {
+		return "a comment"
+	}
+	commands := separator.Split(unquoted(code), -1)
+	last := strings.Fields(commands[len(commands)-1])
+	before := strings.Join(commands[:len(commands)-1], " ")
+	if len(last) == 0 || !placeholder.MatchString(before) || strings.Contains(commands[len(commands)-1], "{file") {
+		return ""
+	}
+	return "the last program of the line, " + printable(last[0])
 }
 
 // ownProgram is a test file that a line starts, which a shell would look for on the PATH.
@@ -54,6 +113,9 @@ func (r *testRun) noteCommand() {
 	}
 	if !strings.Contains(line, "\n") && nextCommand.MatchString(quotedText.ReplaceAllString(r.f.command, "''")) {
 		a.note("labmesh: the lines of the --command are arguments of %s: && between them runs each", printable(p.Command[0]))
+	}
+	if to := strayArguments(r.f.command); p.appended && to != "" {
+		a.note("labmesh: the arguments after -- go to %s: put them into the --command, where they belong", to)
 	}
 	if strings.Contains(p.Name, "::") {
 		a.note("labmesh: a --command gets whole files, without what follows ::; choose tests by its own arguments, after --")

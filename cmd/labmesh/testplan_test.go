@@ -63,6 +63,13 @@ func TestALineForAShellIsReadByOne(t *testing.T) {
 		`x {junit} && false`:            `sh·-c·x {junit} && false 'a b'`,
 		`A=1 {file} {junit}`:            `sh·-c·A=1 ./{file} {junit} 'a b'`,
 		`x>{junit}`:                     `sh·-c·x>{junit} 'a b'`,
+		`x>"{junit}"`:                   `sh·-c·x>"{junit}" 'a b'`,
+		`(x {junit})>y`:                 `sh·-c·(x {junit})>y 'a b'`,
+		`w&&x {junit}`:                  `sh·-c·w&&x {junit} 'a b'`,
+		`exec x {junit}`:                `sh·-c·exec x {junit} 'a b'`,
+		`x {junit} </dev/null`:          `sh·-c·x {junit} </dev/null 'a b'`,
+		"# it's\nA=1 x ' #' {junit}":    `sh·-c·A=1 x ' #' {junit} 'a b'`,
+		`x -g #slow {junit}`:            `x·-g·#slow·{junit}·a b`,
 		`x | y {junit}`:                 `sh·-c·x | y {junit} 'a b'`,
 		`cd "d"; x {junit}`:             `sh·-c·cd "d"; x {junit} 'a b'`,
 		`x -o {junit}.xml`:              `x·-o·{junit}·a b`,
@@ -74,6 +81,25 @@ func TestALineForAShellIsReadByOne(t *testing.T) {
 	} {
 		if got, err := commandWords(line, []string{"a b"}); err != nil || strings.Join(got, "·") != want {
 			t.Errorf("%s: %q, %v", line, got, err)
+		}
+	}
+}
+
+func TestArgumentsThatMissTheTestsAreSaid(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]string{
+		`mvn test; s=$?; mv reports {junit}; exit $s`: "the last program of the line, exit",
+		`prove "{file}" | convert >{junit}`:           "the last program of the line, convert",
+		`bash -ec 'x {junit}'`:                        "the shell, whose line does not read them",
+		`sh -c 'x {junit} "$@"' sh`:                   "",
+		`make && x {junit} # slow`:                    "a comment",
+		`make && x {junit}`:                           "",
+		`cc {file} && x -g 'a|b' {file} {junit}`:      "",
+		`x {files} >{junit} 2>&1`:                     "",
+		"A=1 x {files} \\\n {junit}":                  "",
+	} {
+		if got := strayArguments(line); got != want {
+			t.Errorf("%s: %q, want %q", line, got, want)
 		}
 	}
 }
