@@ -38,6 +38,8 @@ type Config struct {
 	Transport http.RoundTripper
 	// UserAgent names the program to the node.
 	UserAgent string
+
+	found APIFile // what [Discover] has read in Source
 }
 
 // Client talks to one node. It is safe for use by many goroutines and starts
@@ -65,6 +67,9 @@ func New(cfg Config) (*Client, error) {
 		t.MaxIdleConnsPerHost = connsPerHost
 		if pinned != nil {
 			t.TLSClientConfig = pinned
+		}
+		if cfg.URL == cfg.found.URL {
+			t.DialContext = following(t.DialContext, base.Host, cfg.Source, cfg.found)
 		}
 		cfg.Transport = t
 	}

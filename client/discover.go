@@ -1,10 +1,12 @@
 package client
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -73,11 +75,29 @@ func Discover(w Where) (Config, error) {
 	case err != nil:
 		return Config{}, err
 	}
-	cfg.URL, cfg.Source = f.URL, path
+	cfg.URL, cfg.Source, cfg.found = f.URL, path, f
 	if cfg.Key == "" {
 		cfg.Key = f.Key
 	}
 	return cfg, nil
+}
+
+type dialer = func(ctx context.Context, network, address string) (net.Conn, error)
+
+// following dials the node that was found at host, also after a restart on another port, as with --port 0.
+func following(dial dialer, host, path string, found APIFile) dialer {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := dial(ctx, network, address)
+		if err == nil || address != host { // that of a proxy
+			return conn, err
+		}
+		if now, unread := readAPIFile(path); unread == nil && now.NodeID == found.NodeID && now.URL != found.URL {
+			if moved, bad := parseURL(now.URL); bad == nil {
+				return dial(ctx, network, moved.Host)
+			}
+		}
+		return nil, err
+	}
 }
 
 // withLocalKey adds this machine's key to cfg when cfg means this machine's

@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -63,5 +64,28 @@ func TestDiscoverFindsTheNode(t *testing.T) {
 				t.Errorf("found %s with key %q, want %s with %q", got.URL, got.Key, c.url, c.key)
 			}
 		})
+	}
+}
+
+func TestANodeIsFollowedToAnotherPort(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	start := func(id string) *httptest.Server {
+		s := httptest.NewServer(newEventNode())
+		t.Cleanup(s.Close)
+		must.Do(t, os.WriteFile(filepath.Join(dir, "api.json"), []byte(`{"url":"`+s.URL+`","node_id":"`+id+`"}`), 0o600))
+		return s
+	}
+	first := start("ours")
+	c := must.Get(client.New(must.Get(client.Discover(client.Where{DataDir: dir, Getenv: func(string) string { return "" }}))(t)))(t)
+	defer c.Close()
+	start("another")
+	first.Close()
+	if _, err := c.Task(t.Context(), "t1"); labmesh.ReasonOf(err) != labmesh.Unavailable {
+		t.Errorf("another node in that directory was asked: %v", err)
+	}
+	start("ours")
+	if _, err := c.Task(t.Context(), "t1"); err != nil {
+		t.Error(err)
 	}
 }

@@ -364,6 +364,34 @@ func TestANodeThatRestartsMayForgetForAWhile(t *testing.T) {
 	})
 }
 
+func TestANodeThatStaysAwayIsToldOfOnce(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		node := newEventNode()
+		var away atomic.Bool
+		w := newClient(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if away.Load() {
+				refuse(w, 502, "nobody is behind this proxy")
+				return
+			}
+			node.ServeHTTP(w, r)
+		})).Watch(t.Context())
+		defer w.Close()
+		var told atomic.Int32
+		go w.Lost(5*time.Second, func() { told.Add(1) })
+		for want, outage := range []time.Duration{time.Second, 8 * time.Second, time.Hour} {
+			away.Store(true)
+			node.events <- ""
+			time.Sleep(outage)
+			away.Store(false)
+			time.Sleep(time.Minute)
+			if got := int(told.Load()); got != want {
+				t.Errorf("after an outage of %s it has told %d times, want %d", outage, got, want)
+			}
+		}
+	})
+}
+
 func TestWaitPollsWhereThereAreNoEvents(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -45,6 +45,7 @@ type Watch struct {
 	ended   []Verdict     // in the order of their end
 	gaps    int           // how often verdicts may have been missed
 	live    bool          // events come in
+	away    bool          // they did, and cannot be had again
 	changed chan struct{} // closed at the next change
 }
 
@@ -74,7 +75,11 @@ func (w *Watch) run(ctx context.Context) {
 	for again := false; ctx.Err() == nil; again = true {
 		late := again // what ended before the first connection was not heard
 		s := eventStream{c: w.c, each: w.take}
-		s.failed = func() { late = late || s.conns == 0; w.ready() }
+		s.failed = func() {
+			late = late || s.conns == 0
+			w.update(func() { w.away = had || s.conns > 0 })
+			w.ready()
+		}
 		s.opened = func(gap bool) { w.opened(gap || late); late = false }
 		err := s.run(ctx)
 		w.update(func() { w.live = false; w.gaps++ })
@@ -89,7 +94,7 @@ func (w *Watch) ready() { w.first.Do(func() { close(w.tried) }) }
 
 func (w *Watch) opened(gap bool) {
 	w.update(func() {
-		w.live = true
+		w.live, w.away = true, false
 		if gap {
 			w.gaps++
 		}
@@ -120,6 +125,29 @@ func (w *Watch) news(n int) (ended []Verdict, gaps int, live bool, changed <-cha
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.ended[n:len(w.ended):len(w.ended)], w.gaps, w.live, w.changed
+}
+
+// Lost calls tell once for each time that the node is away for a while. It returns when the watch has ended.
+func (w *Watch) Lost(while time.Duration, tell func()) {
+	var due <-chan time.Time
+	for told := false; ; {
+		w.mu.Lock()
+		away, changed := w.away, w.changed
+		w.mu.Unlock()
+		if !away {
+			due, told = nil, false
+		} else if due == nil && !told {
+			due = time.After(while)
+		}
+		select {
+		case <-changed:
+		case <-due:
+			due, told = nil, true
+			tell()
+		case <-w.done:
+			return
+		}
+	}
 }
 
 // Wait blocks until all of ids have ended and calls each, unless it is nil, with

@@ -24,6 +24,7 @@ const (
 	quarantineDefault  = ".labmesh-quarantine"
 	quarantineBytesMax = 4 << 20
 	testPatience       = 2 * time.Minute // with a node that restarts
+	lostAfter          = 5 * time.Second // without its node, it says so
 )
 
 // testFlags are the flags of `labmesh test`.

@@ -152,6 +152,9 @@ func (r *testRun) follow(ctx context.Context, id labmesh.TaskID, owns bool) erro
 	watch := c.Watch(work)
 	defer watch.Close()
 	screen := newScreen(a)
+	go watch.Lost(lostAfter, func() {
+		screen.note("labmesh: the node at %s does not answer, and is waited for; at any other, `%s` follows the suite", c.URL(), r.f.followLine(id))
+	})
 	end := followOutput(work, a, c, id, stop, &lineWriter{line: func(line string) {
 		var p suiterun.Progress
 		if json.Unmarshal([]byte(line), &p) == nil {
