@@ -2,10 +2,12 @@ package lab_test
 
 import (
 	"fmt"
+	"net/http"
 	"testing"
 	"time"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/client"
 	"github.com/labmesh/labmesh/internal/must"
 	"github.com/labmesh/labmesh/lab"
 )
@@ -113,4 +115,22 @@ func TestAStoppedNodeKeepsNobodyWaiting(t *testing.T) {
 			t.Errorf("%s ended as %s on %s", id, d.Status, d.Worker)
 		}
 	}
+}
+
+// TestANodeWithoutAQuorumIsFoundAtItsNewPort: that is when people ask it what is wrong.
+func TestANodeWithoutAQuorumIsFoundAtItsNewPort(t *testing.T) {
+	t.Parallel()
+	m := start(t, lab.Config{Nodes: 3, Slots: 1})
+	for _, n := range m.Nodes {
+		must.Do(t, n.Kill())
+	}
+	n := m.Nodes[0]
+	up := n.Command(within(t, time.Minute), "up", "--port", "0", "--mesh-listen", "/ip4/127.0.0.1/tcp/0", "--hostname", n.Name)
+	must.Do(t, up.Start())
+	t.Cleanup(func() { _, _ = up.Process.Kill(), up.Wait() })
+	until(t, 30*time.Second, "the node answers where its data dir says", func() bool {
+		found := must.Get(client.Discover(client.Where{DataDir: n.Dir, Getenv: func(string) string { return "" }}))(t)
+		reply, err := http.Get(found.URL + "/healthz")
+		return err == nil && reply.Body.Close() == nil
+	})
 }
