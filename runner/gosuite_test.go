@@ -358,3 +358,20 @@ func TestGoPackagesShareARun(t *testing.T) {
 		}
 	}
 }
+
+// TestAPackageThatEndsAmidATestIsOver: after exit(0) in C, or STOP in Fortran, Go tells the end of the package as that of the test.
+func TestAPackageThatEndsAmidATestIsOver(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	b := newBed(t)
+	got := b.run(t, b.attempt(t, map[string]string{
+		"go.mod":      goTree["go.mod"],
+		"a/x_test.go": "package a\nimport \"testing\"\nfunc Test1(*testing.T) {}\n",
+		"b/x_test.go": "package b\nimport (\"syscall\"; \"testing\")\nfunc Test1(*testing.T) { syscall.Exit(0) }\n",
+		"c/x_test.go": "package c\nimport (\"testing\"; \"time\")\nfunc Test1(*testing.T) { time.Sleep(30 * time.Second) }\n",
+		"d/x_test.go": "package d\nimport \"testing\"\nfunc Test1(t *testing.T) { t.Fail() }\n",
+	}, suite.Config{Framework: suite.Go, CaseTimeout: 3, Cases: []string{"./a::Test1", "./b::Test1", "./c::Test1", "./d::Test1"}}))
+	if want := "./a::Test1 passed\n./b::Test1 passed\n./c::Test1 timeout\n./d::Test1 failed\n"; got.verdicts() != want {
+		t.Errorf("%swant\n%s", got.verdicts(), want)
+	}
+}

@@ -16,6 +16,7 @@ type goSaid struct {
 	builds map[string]*keepEnds // by import path: what the compiler said
 	failed map[string]string    // by import path: why the package failed
 	none   bool                 // the package had no test to run
+	left   bool                 // its program has ended with 0 amid a test, and go test tells that as the end of the test
 	fell   string               // the line that tells of a race before its tests, or a race or a crash after them
 	mute   goMute
 }

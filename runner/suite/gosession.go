@@ -127,7 +127,7 @@ func (s *goSession) ofPackage(e goEvent) {
 		}
 		s.clean = s.clean || e.Output == "PASS\n" || e.Output == "FAIL\n"
 	case "fail":
-		s.over = true
+		s.over, s.said.left = true, false
 		s.said.fail(e)
 	case "pass", "skip":
 		s.over, s.passed = true, true
@@ -157,7 +157,10 @@ func (s *goSession) ofTest(t *goTest, top string, e goEvent) {
 		switch {
 		case strings.HasPrefix(text, "=== "):
 			return
+		case strings.HasPrefix(e.Output, "ok  \t"+e.Package+"\t"):
+			s.said.left = true
 		case strings.HasPrefix(text, "--- "):
+			s.said.left = false // the test has printed that itself
 			t.failed = e.Test
 		case strings.HasPrefix(e.Output, "panic: ") && t.failed == e.Test:
 			t.panics = true
@@ -169,6 +172,7 @@ func (s *goSession) ofTest(t *goTest, top string, e goEvent) {
 		if e.Action != "fail" || !t.examplePanics(e.Test) {
 			s.end(t, top, e)
 		}
+		s.over = s.over || s.said.left
 	}
 }
 
@@ -298,7 +302,7 @@ func (s *goSession) conclude(exit process.Exit, err error) (alone []string) {
 	}
 	s.release()
 	why := output.NewRedactor(s.c.a.Secrets).String(s.c.explained(s.said.why())) // before a line is taken from it
-	if s.ended > 0 && (exit.Code != 0 || exit.Signal != 0) && !s.passed && (s.bad == 0 || s.said.fell != "") {
+	if s.ended > 0 && (exit.Code != 0 || exit.Signal != 0) && !s.passed && !s.said.left && (s.bad == 0 || s.said.fell != "") {
 		what := "its tests passed, and then it failed: " + ending(exit, err) + afterColon(afterTests(why))
 		if s.bad > 0 {
 			what = "it also failed outside of its tests: " + strings.TrimSpace(s.said.fell)
