@@ -6,6 +6,7 @@ import (
 	"go/token"
 	"regexp"
 	"slices"
+	"strings"
 )
 
 // removesHere is a call that removes something by a path from the directory of the package.
@@ -42,6 +43,23 @@ var checksLeaks = regexp.MustCompile(`func TestMain\((.*\n+\t)*.*[lL]eak`)
 
 // dropsFlags is a TestMain that keeps only the name of its program. Each part of its package would run all tests.
 var dropsFlags = regexp.MustCompile(`func TestMain\((.*\n+\t)*.*os\.Args = (os\.Args\[0?:1\]|\[\]string\{(os\.Args\[0\]|"[^"]*")\})`)
+
+var (
+	speaksLate = regexp.MustCompile(`(?s)(time\.(Sleep|After)\(|\.Done\(\)).*\b(t\.(Error|Fatal|Fail|Log)|assert\.|require\.)`)
+	waitsFor   = regexp.MustCompile(`<-|[wW]ait|Eventually|Lock\(|Read`)
+)
+
+// outlives reports whether a test starts a goroutine that speaks to it after a delay, and does not seem to wait for that.
+// Go notices only while later tests keep the program running.
+func outlives(fn *ast.FuncDecl, text func(ast.Node) string) (does bool) {
+	ast.Inspect(fn, func(n ast.Node) bool {
+		if _, is := n.(*ast.GoStmt); is && speaksLate.MatchString(text(n)) {
+			does = does || !waitsFor.MatchString(strings.Replace(text(fn), text(n), "", 1))
+		}
+		return !does
+	})
+	return does
+}
 
 // goState is what the tests of a package seem to leave to one another.
 type goState struct {
@@ -107,7 +125,9 @@ func (s *goState) passesVariables() bool {
 
 // test takes the next test.
 func (s *goState) test(fn *ast.FuncDecl, file *token.File, source []byte) {
-	s.skips = s.skips || skipsForEarlier(string(source[file.Offset(fn.Pos()):file.Offset(fn.End())]), s.tests)
+	text := func(n ast.Node) string { return string(source[file.Offset(n.Pos()):file.Offset(n.End())]) }
+	s.skips = s.skips || skipsForEarlier(text(fn), s.tests)
+	s.single = s.single || outlives(fn, text)
 	if s.tests = append(s.tests, fn.Name.Name); isParallel(fn) {
 		s.parallel++
 	}

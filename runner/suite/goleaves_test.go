@@ -90,3 +90,18 @@ func TestAMainThatDropsTheFlagsKeepsItsPackageWhole(t *testing.T) {
 		}
 	}
 }
+
+func TestAGoroutineThatOutlivesItsTestKeepsItsPackageWhole(t *testing.T) {
+	t.Parallel()
+	for body, want := range map[string]bool{
+		"go func() { time.Sleep(d)\nt.Error(1) }()": true, "go func() { <-t.Context().Done(); assert.True(t, ok) }()": true,
+		"defer wg.Wait(); go func() { time.Sleep(d); t.Error(1) }()": false, "go func() { time.Sleep(d); t.Log(1); c <- 1 }(); <-c": false,
+		"go func() { t.Log(serve()) }()": false, "time.Sleep(d); t.Error(1)": false,
+	} {
+		dir := t.TempDir()
+		must.Do(t, os.WriteFile(filepath.Join(dir, "a_test.go"), []byte("package a\nfunc TestA(t *testing.T) { "+body+" }\n"), 0o600))
+		if _, state, err := readGoTests(dir, []string{"a_test.go"}); err != nil || state.single != want {
+			t.Errorf("%s: %+v, %v", body, state, err)
+		}
+	}
+}
