@@ -336,6 +336,43 @@ func TestWhoReachesThePortOfAnotherInterpreterRunsAgain(t *testing.T) {
 	}
 }
 
+// TestWhoLooksForAFreePortNeedsNoTurn: ports that are drawn at random are now and then those of closed connections.
+func TestWhoLooksForAFreePortNeedsNoTurn(t *testing.T) {
+	t.Parallel()
+	const test = `import socket, unittest
+class T(unittest.TestCase):
+    def test_a(self):
+        s = socket.socket()
+        try: s.bind(("127.0.0.1", PORT))
+        except OSError: `
+	for then, turns := range map[string]bool{
+		`socket.socket().bind(("127.0.0.2", PORT + 1))`: false, `socket.socket().bind(("127.0.0.3", PORT - 1))`: false,
+		`s.bind(("127.0.0.1", 0))`: false, `socket.socket().bind(("127.0.0.1", 0))`: true,
+	} {
+		t.Run(then, func(t *testing.T) {
+			t.Parallel()
+			if runtime.GOOS != "linux" {
+				t.Skip("loopback has one address")
+			}
+			b, shared := newBed(t), t.TempDir()
+			fill := strings.NewReplacer("PORT", freePort(t), "SHARED", shared).Replace
+			conf := suite.Config{Suite: rand.Text(), Framework: suite.Unittest, Cases: ids("test_a.py::T::test_a")}
+			holder := b.attempt(t, map[string]string{"holds": fill(holdsPort)}, suite.Config{Suite: conf.Suite, Framework: suite.Command, Command: ids("{file} {junit}"), Files: ids("holds")})
+			a := b.attempt(t, map[string]string{"test_a.py": fill(test + then)}, conf)
+			held, ended := make(chan chunk), make(chan chunk, 1)
+			go func() { held <- b.run(t, holder) }()
+			until(t, func() bool { _, err := os.Stat(filepath.Join(shared, "held")); return err == nil })
+			go func() { ended <- b.run(t, a) }()
+			said := func() bool { return strings.Contains(a.Output.Excerpt(output.Stderr).Text, "they take turns") }
+			until(t, func() bool { return len(ended) > 0 || said() })
+			must.Do(t, os.WriteFile(filepath.Join(shared, "seen"), nil, 0o600))
+			if first, got := <-held, <-ended; !first.outcome.OK || !got.outcome.OK || said() != turns {
+				t.Errorf("%s%sthey take turns: %v", first.verdicts(), got.verdicts(), said())
+			}
+		})
+	}
+}
+
 // TestWhoLosesTheServerOfAnotherInterpreterRunsAgain: its own could not start, and nobody has heard of that.
 func TestWhoLosesTheServerOfAnotherInterpreterRunsAgain(t *testing.T) {
 	t.Parallel()

@@ -64,7 +64,7 @@ const (
 	kindSummary     = "summary"     // why one has failed after a part of the suite in which no test passed
 	kindTimeout     = "timeout"     // the supervisor's: the test is to be killed
 	kindTaken       = "taken"       // a port is in use, and not by this interpreter
-	kindNextPort    = "next port"   // and it has bound the one after
+	kindNextPort    = "next port"   // and it has bound the one beside, or that socket to another
 	kindBinds       = "binds"       // a fixed port
 	kindReached     = "reached"     // it has connected to a port of this machine that it never had
 	kindWrites      = "writes"      // to a fixed path

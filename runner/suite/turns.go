@@ -170,7 +170,7 @@ func (c *chunk) await(ctx context.Context, name string, asked <-chan change) boo
 	}
 }
 
-// followPort takes the kind of an interpreter's next event, or "" where none has come. One that counts up to a free port needs
+// followPort takes the kind of an interpreter's next event, or "" where none has come. One that looks for a free port needs
 // no turn, unless a test of it fails.
 func (c *pyChunk) followPort(kind string) {
 	switch t := c.turn; {

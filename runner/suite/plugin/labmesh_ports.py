@@ -2,6 +2,7 @@
 import errno
 import sys
 from _thread import get_ident
+from _weakref import ref
 from functools import wraps
 
 from labmesh_events import Events, unseen
@@ -22,7 +23,7 @@ def watch_ports(events: Events) -> bool:
     if type(sockets) is not type or sockets.__module__ != "socket" or "bind" in vars(sockets) or not hasattr(sockets, "bind"):
         return False
     unseen()
-    plain, name_of, had, refused = sockets.bind, sockets.getsockname, set(), {}  # type: ignore[attr-defined]  # the last port, by thread
+    plain, name_of, had, refused = sockets.bind, sockets.getsockname, set(), {}  # type: ignore[attr-defined]  # the last port and its socket, by thread
     reached = set()
 
     def port_of(args: tuple) -> "int | None":
@@ -37,12 +38,13 @@ def watch_ports(events: Events) -> bool:
             plain(self, *args, **named)
         except OSError as e:
             if e.errno == errno.EADDRINUSE and port and port not in had:
-                refused[get_ident()] = port
+                refused[get_ident()] = port, ref(self)
                 events.write("taken")
             raise
         if port is None:
             return
-        if refused.pop(get_ident(), None) == port - 1:  # it counts up to a free one
+        before, of = refused.pop(get_ident(), (port, None))
+        if abs(before - port) == 1 or before != port and of and of() is self:  # it counts to a free one, or takes any
             events.write("next port")
         if port and port not in had:
             events.write("binds", port=port)
