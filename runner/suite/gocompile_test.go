@@ -17,8 +17,8 @@ import (
 // waits for a lock or has ended.
 const compiler = `#!/bin/sh
 if [ "$WHO" = first ]; then
-	(WHO=second sh ./link.sh 1 "$0" -o second/a.a -buildid "$OTHER" -asmhdr second/a.h; echo $? >code.part; mv code.part code) >/dev/null 2>&1 &
 	for lock in 00/*; do inode=$(stat -c %i "$lock"); done
+	(WHO=second sh ./link.sh 1 "$0" -o second/a.a -buildid "$OTHER" -asmhdr second/a.h; echo $? >code.part; mv code.part code) >/dev/null 2>&1 &
 	until [ -e code ] || grep -q -- "-> FLOCK.*:$inode " /proc/locks; do sleep 0.01; done
 	eval "$THEN"
 fi
