@@ -65,15 +65,8 @@ open(__import__("sys").argv[1], "w").write('<testsuite><testcase name="holds"/><
 			fill := strings.NewReplacer("SHARED", shared).Replace
 			holder := b.attempt(t, map[string]string{"holds": fill(holds)}, suite.Config{Suite: id, Framework: suite.Command, Command: ids("{file} {junit}"), Files: ids("holds")})
 			a := b.attempt(t, map[string]string{"test_a.py": fill(takesLocks + c.text)}, suite.Config{Suite: id, Framework: c.framework, Cases: ids("test_a.py::T::test_a")})
-			held, ended := make(chan chunk), make(chan chunk, 1)
-			go func() { held <- b.run(t, holder) }()
-			until(t, func() bool { _, err := os.Stat(filepath.Join(shared, "held")); return err == nil })
-			go func() { ended <- b.run(t, a) }()
-			turns := func() bool { return strings.Contains(a.Output.Excerpt(output.Stderr).Text, "was locked while") }
-			until(t, func() bool { return len(ended) > 0 || turns() })
-			must.Do(t, os.WriteFile(filepath.Join(shared, "seen"), nil, 0o600))
-			<-held
-			if got := <-ended; got.verdicts() != "test_a.py::T::test_a failed\n" || turns() != c.turns {
+			_, got, turns := b.beside(t, shared, holder, a, "was locked while")
+			if got.verdicts() != "test_a.py::T::test_a failed\n" || turns != c.turns {
 				t.Errorf("%s%s", got.verdicts(), a.Output.Excerpt(output.Stderr).Text)
 			}
 		})

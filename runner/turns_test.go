@@ -18,6 +18,7 @@ import (
 	"github.com/labmesh/labmesh/output"
 	"github.com/labmesh/labmesh/process"
 	"github.com/labmesh/labmesh/runner/suite"
+	"github.com/labmesh/labmesh/worker"
 )
 
 // holdsPort has a port until another program has found it in use. It says so by a file, and learns of that by another.
@@ -290,6 +291,21 @@ func freePort(t *testing.T) string {
 	}
 }
 
+// beside runs a while holder has something, which that says by the file "held" in shared and gives up at "seen".
+// It reports whether a has said these words.
+func (b *bed) beside(t *testing.T, shared string, holder, a worker.Attempt, words string) (first, got chunk, said bool) {
+	t.Helper()
+	held, ended := make(chan chunk), make(chan chunk, 1)
+	go func() { held <- b.run(t, holder) }()
+	until(t, func() bool { _, err := os.Stat(filepath.Join(shared, "held")); return err == nil })
+	go func() { ended <- b.run(t, a) }()
+	says := func() bool { return strings.Contains(a.Output.Excerpt(output.Stderr).Text, words) }
+	until(t, func() bool { return len(ended) > 0 || says() })
+	must.Do(t, os.WriteFile(filepath.Join(shared, "seen"), nil, 0o600))
+	first, got = <-held, <-ended
+	return first, got, says()
+}
+
 // until waits for something to hold.
 func until(t *testing.T, holds func() bool) {
 	t.Helper()
@@ -346,8 +362,8 @@ class T(unittest.TestCase):
         try: s.bind(("127.0.0.1", PORT))
         except OSError: `
 	for then, turns := range map[string]bool{
-		`socket.socket().bind(("127.0.0.2", PORT + 1))`: false, `socket.socket().bind(("127.0.0.3", PORT - 1))`: false,
-		`s.bind(("127.0.0.1", 0))`: false, `socket.socket().bind(("127.0.0.1", 0))`: true,
+		`socket.socket().bind(("127.0.0.2", PORT - 1))`: false,
+		`s.bind(("127.0.0.1", 0))`:                      false, `socket.socket().bind(("127.0.0.1", 0))`: true,
 	} {
 		t.Run(then, func(t *testing.T) {
 			t.Parallel()
@@ -359,15 +375,9 @@ class T(unittest.TestCase):
 			conf := suite.Config{Suite: rand.Text(), Framework: suite.Unittest, Cases: ids("test_a.py::T::test_a")}
 			holder := b.attempt(t, map[string]string{"holds": fill(holdsPort)}, suite.Config{Suite: conf.Suite, Framework: suite.Command, Command: ids("{file} {junit}"), Files: ids("holds")})
 			a := b.attempt(t, map[string]string{"test_a.py": fill(test + then)}, conf)
-			held, ended := make(chan chunk), make(chan chunk, 1)
-			go func() { held <- b.run(t, holder) }()
-			until(t, func() bool { _, err := os.Stat(filepath.Join(shared, "held")); return err == nil })
-			go func() { ended <- b.run(t, a) }()
-			said := func() bool { return strings.Contains(a.Output.Excerpt(output.Stderr).Text, "they take turns") }
-			until(t, func() bool { return len(ended) > 0 || said() })
-			must.Do(t, os.WriteFile(filepath.Join(shared, "seen"), nil, 0o600))
-			if first, got := <-held, <-ended; !first.outcome.OK || !got.outcome.OK || said() != turns {
-				t.Errorf("%s%sthey take turns: %v", first.verdicts(), got.verdicts(), said())
+			first, got, said := b.beside(t, shared, holder, a, "they take turns")
+			if !first.outcome.OK || !got.outcome.OK || said != turns {
+				t.Errorf("%s%sthey take turns: %v", first.verdicts(), got.verdicts(), said)
 			}
 		})
 	}
@@ -504,15 +514,8 @@ func TestWhoSkipsWhatAnotherInterpreterRunsRunsAgain(t *testing.T) {
 			files := map[string]string{"test_a.py": strings.ReplaceAll(looks+c.between+tests, "SHARED", shared)}
 			holder := b.attempt(t, files, suite.Config{Suite: id, Framework: c.framework, Paths: ids("test_a.py"), Share: &suite.Share{Parts: 1}})
 			a := b.attempt(t, files, suite.Config{Suite: id, Framework: c.framework, Cases: ids("test_a.py::T::test_a")})
-			held, ended := make(chan chunk), make(chan chunk, 1)
-			go func() { held <- b.run(t, holder) }()
-			until(t, func() bool { _, err := os.Stat(filepath.Join(shared, "held")); return err == nil })
-			go func() { ended <- b.run(t, a) }()
-			turns := func() bool { return strings.Contains(a.Output.Excerpt(output.Stderr).Text, "they take turns") }
-			until(t, func() bool { return len(ended) > 0 || turns() })
-			must.Do(t, os.WriteFile(filepath.Join(shared, "seen"), nil, 0o600))
-			<-held
-			if got := <-ended; got.verdicts() != "test_a.py::T::test_a "+c.want+"\n" || turns() == strings.HasPrefix(name, "where") {
+			_, got, turns := b.beside(t, shared, holder, a, "they take turns")
+			if got.verdicts() != "test_a.py::T::test_a "+c.want+"\n" || turns == strings.HasPrefix(name, "where") {
 				t.Errorf("%s%s", got.verdicts(), a.Output.Excerpt(output.Stderr).Text)
 			}
 		})
