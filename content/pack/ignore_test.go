@@ -498,7 +498,7 @@ func TestSlashesThatAreNoBorders(t *testing.T) {
 func TestAnyNameCanBeAskedFor(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"a\nb", "Icon\r", "a[1] ", `*\?`} {
-		root := write(t, t.TempDir(), map[string]string{".gitignore": "*\n", name: "1", "other": "2"})
+		root := write(t, t.TempDir(), map[string]string{".gitignore": "*\n", name: "1", "a b": "2", "Icons": "3"})
 		if got := packed(t, root, pack.Options{Rules: []string{"!/" + pack.Literal(name)}}); !slices.Equal(got, []string{name}) {
 			t.Errorf("%q: %q", name, got)
 		}

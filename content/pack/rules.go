@@ -89,7 +89,7 @@ func userExcludes(ctx context.Context, dir string) string {
 	return filepath.Join(config, "git", "ignore")
 }
 
-// Literal is the pattern that matches a path and nothing else. Only a line break cannot be written: any character stands for it.
+// Literal is the pattern that matches a path and nothing else. Only a line break cannot be written: any control character stands for it.
 func Literal(p string) string {
-	return strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`, " ", `\ `, "\n", "?", "\r", "?").Replace(p)
+	return strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`, " ", `\ `, "\n", "[[:cntrl:]]", "\r", "[[:cntrl:]]").Replace(p)
 }
