@@ -81,8 +81,8 @@ check: fmt vet ## gofmt and go vet, and staticcheck, golangci-lint, govulncheck,
 	@scripts/check-with staticcheck   honnef.co/go/tools/cmd/staticcheck@$(STATICCHECK_VERSION) ./...
 	@scripts/check-with golangci-lint github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION) run ./...
 	@scripts/check-with govulncheck   golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK_VERSION) ./...
-	@if command -v ruff >/dev/null; then ruff check --no-cache runner/suite/plugin; else echo "ruff is not installed: skipped" >&2; fi
-	@if command -v mypy >/dev/null; then mypy --cache-dir=/dev/null --ignore-missing-imports runner/suite/plugin; else echo "mypy is not installed: skipped" >&2; fi
+	@if command -v ruff >/dev/null; then ruff check --no-cache --config runner/suite/plugin/ruff.toml runner/suite/plugin worker/environment/built.py; else echo "ruff is not installed: skipped" >&2; fi
+	@if command -v mypy >/dev/null; then mypy --cache-dir=/dev/null --ignore-missing-imports runner/suite/plugin worker/environment/built.py; else echo "mypy is not installed: skipped" >&2; fi
 
 test-workflows: ## the jobs in examples/ci against the schemas of their build servers
 	@scripts/check-workflows

@@ -88,7 +88,13 @@ func (m *maker) install(ctx context.Context) error {
 	if err == nil && m.setup != "" {
 		err = m.setUp(ctx)
 	}
+	if err == nil && m.python != nil {
+		err = m.compile(ctx) // only now: the line may have patched a module
+	}
 	if err == nil && m.copied {
+		if isFile(m.python3()) {
+			m.packBuilt(ctx)
+		}
 		err = m.noteLeft(ctx)
 	}
 	return err
@@ -129,10 +135,7 @@ func (m *maker) withPython(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := m.addPytest(ctx, pip); err != nil {
-		return err
-	}
-	return m.compile(ctx)
+	return m.addPytest(ctx, pip)
 }
 
 // venvIfOnline is venv, which takes seconds. Where nobody asked for the environment, the machine's pip looks for the

@@ -167,6 +167,7 @@ func (p *plan) identify(a worker.Attempt, r *reader, conda, dir string) {
 	if p.copied {
 		r.note("bundle", []byte(a.Task.Spec.Bundle))
 		r.note("setup", []byte(p.setup))
+		r.note("with", []byte(builtName)) // those of an older labmesh lack it
 	}
 	here := dir
 	if p.python != nil {

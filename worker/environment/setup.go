@@ -221,6 +221,9 @@ func (l *left) script() []byte {
 	if l.copied.Len() > 0 {
 		fmt.Fprintf(&b, "tar -C %s --null -T %s -cf - | tar -xpf -\n", quote(l.after), quote(filepath.Join(home, copyName)))
 	}
+	if built := filepath.Join(home, builtName); isFile(built) {
+		fmt.Fprintf(&b, "tar -xpf %s\n", quote(built))
+	}
 	into := map[string][]string{}
 	for _, name := range l.linked {
 		into[filepath.Dir(name)] = append(into[filepath.Dir(name)], quote(filepath.Join(l.after, name)))
