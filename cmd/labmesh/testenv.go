@@ -177,6 +177,29 @@ func installThere(a *app, task *labmesh.Spec, here detect.Installed) {
 	setUnlessGiven(task, testInstalled, string(text))
 }
 
+// installsProject matches a line of --setup that builds the project on each worker.
+var installsProject = regexp.MustCompile(`\bpip3? install [^;&|]*?\B\.($|[\s\[;'"])`)
+
+// noteCompiled says what the workers test where the project is installed here with compiled code that its sources lack.
+func noteCompiled(a *app, task *labmesh.Spec, project *detect.Project) {
+	if e := task.Environment; e != nil && installsProject.MatchString(e.Setup) {
+		return
+	}
+	if project.Unbuilt != "" && task.Env["PYTHONSAFEPATH"] == "" {
+		a.note("labmesh: %s is installed here with compiled modules, but the tests import its sources, which lack them, as under python -m pytest; "+
+			"--setup 'pip install .' builds them, and --env PYTHONSAFEPATH=1 takes what each worker has installed", printable(project.Unbuilt))
+		return
+	}
+	for _, name := range project.Built {
+		a.note("labmesh: %s is installed here with compiled modules, so each worker tests what it has installed; --env PYTHONPATH=DIR takes the sources", printable(name))
+	}
+	for _, d := range project.Installed.Distributions {
+		if d.Compiled {
+			a.note("labmesh: %s is installed here with compiled code, which is not sent: each worker needs its own build, and tests that", d.Name)
+		}
+	}
+}
+
 // asHere has the suite run as the environment here would have the framework run it, but for what --env says.
 func asHere(a *app, f *testFlags, p *testPlan) error {
 	given := func(name string) bool {

@@ -223,3 +223,22 @@ func TestASuiteHasNoMorePiecesAtOnceThanItsResourcesAllow(t *testing.T) {
 		}
 	}
 }
+
+func TestSourcesWithoutTheirCompiledModulesAreNamed(t *testing.T) {
+	t.Parallel()
+	project := detect.Project{Unbuilt: "pk", Installed: detect.Installed{Distributions: []detect.Distribution{{Name: "pk", Compiled: true}}}}
+	for _, c := range []struct{ setup, safe, want string }{
+		{want: "the tests import its sources"},
+		{setup: "pip install tool==1.2 && cd .", want: "the tests import its sources"},
+		{safe: "1", want: "each worker needs its own build"},
+		{setup: "pip install ."},
+		{setup: "make && pip3 install -e '.[test]'"},
+	} {
+		var said strings.Builder
+		task := labmesh.Spec{Env: map[string]string{"PYTHONSAFEPATH": c.safe}, Environment: &labmesh.Environment{Setup: c.setup}}
+		noteCompiled(newApp(nil, io.Discard, &said, os.LookupEnv), &task, &project)
+		if got := said.String(); !strings.Contains(got, c.want) || strings.Count(got, "\n") != min(len(c.want), 1) {
+			t.Errorf("%+v: %q", c, got)
+		}
+	}
+}

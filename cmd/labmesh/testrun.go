@@ -111,14 +111,7 @@ func (r *testRun) settle(ctx context.Context, cfg *suiterun.Config, project *det
 	if project.Unasked != nil {
 		a.note("labmesh: python3 here has not said where it finds packages (%v): workers go by the files of the project alone; --env PYTHONPATH=DIRS names all directories", project.Unasked)
 	}
-	for _, name := range project.Built {
-		a.note("labmesh: %s is installed here with compiled modules, so each worker tests what it has installed; --env PYTHONPATH=DIR takes the sources", printable(name))
-	}
-	for _, d := range project.Installed.Distributions {
-		if d.Compiled {
-			a.note("labmesh: %s is installed here with compiled code, which is not sent: each worker needs its own build, and tests that", d.Name)
-		}
-	}
+	noteCompiled(a, &cfg.Task, project)
 	r.here = equipment{programs: filepath.SplitList(a.getenv("PATH")), modules: project.Packages, home: a.getenv("HOME")}
 	r.stays = func(name string) bool { return staysHere(a, &cfg.Task, name) }
 	r.noteTools(&cfg.Task)

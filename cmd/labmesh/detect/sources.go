@@ -73,6 +73,8 @@ type Project struct {
 	Late []Late
 	// Built are packages of such directories that do not count: here they are installed with compiled modules, which their sources lack.
 	Built []string
+	// Unbuilt is such a package that counts all the same: it is in the directory where tests begin.
+	Unbuilt string
 	// Installed is empty where anything is Built: then that of the workers counts.
 	Installed Installed
 	// Packages are the directories of all that is installed here, also for development.
@@ -118,6 +120,9 @@ func (p *Suite) Project(ctx context.Context) Project {
 		}
 	}
 	g.members(projects)
+	if name := builtElsewhere(here, installed); name != "" && slices.ContainsFunc(installed, func(site string) bool { return hasModule(site, name) }) { // else an import hook joins the two
+		found.Unbuilt = name
+	}
 	if len(found.Built) > 0 {
 		found.Installed = Installed{}
 	}

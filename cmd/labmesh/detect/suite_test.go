@@ -316,6 +316,19 @@ func TestSourcesDoNotHideWhatWasBuiltOfThem(t *testing.T) {
 	}
 }
 
+// TestSourcesWhereTestsBeginAreKnownToLackWhatWasBuilt: they hide it, and may pass without it.
+func TestSourcesWhereTestsBeginAreKnownToLackWhatWasBuilt(t *testing.T) {
+	site := tree(t, map[string]string{"site-packages/fast/__init__.py": "", "site-packages/fast/_c.so": "", "site-packages/hooked/_c.so": ""})
+	t.Setenv("PYTHONPATH", filepath.Join(site, "site-packages"))
+	for file, want := range map[string]string{"fast/__init__.py": "fast", "hooked/__init__.py": "", "src/fast/__init__.py": ""} {
+		p := Suite{Root: tree(t, map[string]string{"pyproject.toml": "[project]\n", file: ""}), Framework: "pytest", Paths: []string{"."}}
+		t.Chdir(p.Root)
+		if got := p.Project(t.Context()).Unbuilt; got != want {
+			t.Errorf("%s: %q, want %q", file, got, want)
+		}
+	}
+}
+
 // TestSourcesAreAllThatPythonFindsInTheProject, whatever they are called, but for what belongs to Python itself.
 func TestSourcesAreAllThatPythonFindsInTheProject(t *testing.T) {
 	root := filepath.Join(tree(t, map[string]string{
