@@ -57,8 +57,7 @@ func (a Attempt) Keep() string { return filepath.Join(a.Dir, keepName) }
 // unpack brings a its bundle. What kept it from that is an outcome.
 func unpack(ctx context.Context, files Files, a Attempt) (o labmesh.Outcome, failed bool) {
 	id := a.Task.Spec.Bundle
-	marker := filepath.Join(a.Dir, unpackedName)
-	if _, err := os.Lstat(marker); err == nil {
+	if _, err := os.Lstat(filepath.Join(a.Dir, unpackedName)); err == nil {
 		return o, false // by an earlier life of this worker, and the attempt has gone on since
 	}
 	if files == nil {
@@ -77,7 +76,7 @@ func unpack(ctx context.Context, files Files, a Attempt) (o labmesh.Outcome, fai
 		err = errors.Join(remask(a), a.Owner.handOver(a.Work()))
 	}
 	if err == nil {
-		err = os.WriteFile(marker, nil, 0o600)
+		err = a.MarkSent()
 	}
 	if err == nil {
 		return o, false
@@ -89,6 +88,11 @@ func unpack(ctx context.Context, files Files, a Attempt) (o labmesh.Outcome, fai
 		err = fmt.Errorf("it took longer than %s: %w", unpackMax, err)
 	}
 	return labmesh.Outcome{Cause: filesCause(err), Error: fmt.Sprintf("bundle %.12s…: %v", id, err)}, true
+}
+
+// MarkSent notes that the work directory holds its bundle, and nothing else: what changes from now on is the attempt's work.
+func (a Attempt) MarkSent() error {
+	return os.WriteFile(filepath.Join(a.Dir, unpackedName), nil, 0o600)
 }
 
 // emptied clears away what an unpacking that was cut off has left.

@@ -3,7 +3,6 @@ package environment
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -18,56 +17,48 @@ var Kept = []string{"/" + pythonName + "/bin/python*", "/" + pythonName + "/pyve
 // sayWhere matches the files that name the directory of their environment.
 var sayWhere = regexp.MustCompile(`^(` + pythonName + `/bin/.*|` + pythonName + `/lib/[^/]+/site-packages/[^/]*(\.pth|\.py|\.egg-link)|` + layName + `)$`)
 
-// leadsTo matches files that are no programs, and say where some are.
-var leadsTo = regexp.MustCompile(`\.(pth|cmake)$|^__editable__`)
+// scriptMax bounds the bytes of a file in which the name of its directory is changed.
+const scriptMax = 1 << 20
 
-// Bytes of a file that names its directory.
-const (
-	scriptMax  = 1 << 20   // where that is changed
-	programMax = 256 << 20 // where that is looked for
-)
-
-// errTied says that what a line of a task's own has left names the directory that it had on another machine.
-var errTied = errors.New("it names its directory there")
-
-// fetch has the environment from another machine, and names that; "" where none has one of use. One that is tied to
-// its directory is taken only anyhow.
-func (m *maker) fetch(ctx context.Context, anyhow bool) (from string, tied bool, err error) {
+// fetch has the environment from another machine, and names that; "" where none has one of use.
+func (m *maker) fetch(ctx context.Context) (from string, err error) {
 	if m.key == "" || m.e.cfg.Mesh == nil {
-		return "", false, nil
+		return "", nil
+	}
+	if err := removeAll(m.dir); err != nil {
+		return "", err
 	}
 	if from, err = m.e.cfg.Mesh.Fetch(ctx, m.key, m.dir); from != "" && err == nil {
-		err = m.adopt(ctx, anyhow)
+		err = m.adopt(ctx)
 	}
 	if err != nil && ctx.Err() == nil {
 		m.e.cfg.Logger.InfoContext(ctx, "an environment of another machine is not used", "from", from, "err", err)
-		return "", errors.Is(err, errTied), removeAll(m.dir)
+		return "", removeAll(m.dir)
 	}
-	return from, false, err
+	return from, err
 }
 
-// names reports whether a program in dir, or a file by which Python or CMake find one, has a path in it.
-func names(dir, path string) (found bool) {
-	_ = filepath.WalkDir(dir, func(name string, d fs.DirEntry, _ error) error {
-		if d == nil || !d.Type().IsRegular() {
-			return nil
+// arrived checks that all is here which is to be copied into work directories. A link that leads out of an environment does not travel.
+func (m *maker) arrived() error {
+	root, err := os.OpenRoot(m.dir)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	list, _ := root.ReadFile(copyName) // most environments have none
+	for name := range bytes.FieldsFuncSeq(list, func(c rune) bool { return c == 0 }) {
+		if _, err := root.Lstat(filepath.Join(filesName, string(name))); err != nil {
+			return err
 		}
-		if info, err := d.Info(); err == nil && info.Size() <= programMax && (info.Mode()&0o100 != 0 || leadsTo.MatchString(d.Name())) {
-			data, _ := os.ReadFile(name) // what cannot be read names nothing
-			if found = bytes.Contains(data, []byte(path)); found {
-				return fs.SkipAll
-			}
-		}
-		return nil
-	})
-	return found
+	}
+	return nil
 }
 
 // adopt makes what came from another machine an environment of this one.
-func (m *maker) adopt(ctx context.Context, anyhow bool) error {
+func (m *maker) adopt(ctx context.Context) error {
 	r, _, err := readRecord(m.dir)
-	if err == nil && m.setup != "" && !anyhow && r.At != m.dir && names(filepath.Join(m.dir, filesName), r.At) {
-		return errTied
+	if err == nil {
+		err = m.arrived()
 	}
 	if err == nil {
 		err = os.Remove(filepath.Join(m.dir, recordName))

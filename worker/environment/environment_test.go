@@ -419,7 +419,7 @@ func (o other) Fetch(ctx context.Context, key, dir string) (string, error) {
 	if from == "" {
 		return "", nil
 	}
-	out, err := exec.CommandContext(ctx, "sh", "-c", `cp -a "$1" "$2" && rm -f "$2"/python/bin/python* "$2"/python/pyvenv.cfg`, "sh", from, dir).CombinedOutput()
+	out, err := exec.CommandContext(ctx, "sh", "-c", `cp -a "$1" "$2" && rm -f "$2"/python/pyvenv.cfg "$2"/python/bin/python* && find "$2" -lname '/*' -delete`, "sh", from, dir).CombinedOutput()
 	if err != nil {
 		err = fmt.Errorf("%w: %s", err, out)
 	}
@@ -472,24 +472,40 @@ func TestAVirtualEnvironmentOfTheMachineHidesItsBaseAsBefore(t *testing.T) {
 	}
 }
 
-// TestWhatNamesItsDirectoryIsSetUpOnEachMachine that can, as a virtual environment or a build of CMake must be.
-func TestWhatNamesItsDirectoryIsSetUpOnEachMachine(t *testing.T) {
+// TestALineRunsOnEachMachineThatCan: it may fill a cache of the home, or name its directory, as a build of CMake does.
+func TestALineRunsOnEachMachineThatCan(t *testing.T) {
 	t.Parallel()
-	for line, fetched := range map[string]bool{
-		`pwd >log`:                            true,
-		`pwd >run; chmod +x run`:              false,
-		`pwd >CTestTestfile.cmake`:            false,
-		`pwd >a.pth; test -z "$UV_TEST_DOES"`: true,
+	const failsOnSecond = `; test -z "$UV_TEST_DOES"`
+	for line, want := range map[string]string{
+		`touch left`:                 "done in",
+		`touch left` + failsOnSecond: "exit code 1; going on with what it left on other",
+		`touch left; ln -s /data outside` + failsOnSecond: "",
 	} {
 		first, second := newMachine(t, ""), newMachine(t, "it lacks a tool")
 		second.cfg.Mesh = other{first}
 		second.open()
-		for _, m := range []*machine{first, second} {
-			a := m.attempt(runs("x", &labmesh.Environment{Setup: line}))
-			must.Get(m.all.Install(t.Context(), a, func() {}))(t).Release()
-			if strings.Contains(said(a), "had from other") != (fetched && m == second) {
-				t.Errorf("%s: %q", line, said(a))
-			}
+		spec := runs("x", &labmesh.Environment{Setup: line})
+		must.Get(first.all.Install(t.Context(), first.attempt(spec), func() {}))(t).Release()
+		a := second.attempt(spec)
+		_, err := second.all.Install(t.Context(), a, func() {})
+		if _, missing := os.Stat(filepath.Join(a.Work(), "left")); (err != nil) != (want == "") || (missing != nil) != (want == "") || !strings.Contains(said(a), want) {
+			t.Errorf("%s: %v, %v, %q", line, err, missing, said(a))
+		}
+	}
+}
+
+// TestWhatALineHasBuiltIsNewerThanItsSources in each work directory, and these have not changed since they were sent.
+func TestWhatALineHasBuiltIsNewerThanItsSources(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, "")
+	for range 2 {
+		a := m.attempt(runs("x", &labmesh.Environment{Setup: "cp src/a.c a.o"}), "src/a.c", "")
+		must.Do(t, errors.Join(a.MarkSent(), os.Chtimes(filepath.Join(a.Dir, "unpacked"), time.Time{}, time.Unix(1, 0))))
+		must.Get(m.all.Install(t.Context(), a, func() {}))(t).Release()
+		find := exec.CommandContext(t.Context(), "find", ".", "-type", "f", "(", "-newer", "src/a.c", "-o", "-cnewer", "../unpacked", ")")
+		find.Dir = a.Work()
+		if out, err := find.CombinedOutput(); string(out) != "./a.o\n" {
+			t.Errorf("%v: %s", err, out)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/labmesh/labmesh/worker"
 )
@@ -27,26 +28,21 @@ type maker struct {
 	activation map[string]string // see [record]
 }
 
-// make makes the environment of a plan in dir, or has it from another machine.
+// make makes the environment of a plan in dir, or has it from another machine. A line of the task's own is tried here first: it may
+// change more than its directory, or build for this machine alone.
 func (e *Environments) make(ctx context.Context, a worker.Attempt, p *plan, dir string) (r *record, from string, err error) {
-	if err := removeAll(dir); err != nil {
-		return nil, "", err
-	}
 	m := &maker{shell: e.shellOf(a), plan: p, dir: dir, at: a.Work()}
-	r = &record{Key: p.key, Conda: p.conda != "", Lay: p.setup != ""}
-	from, tied, err := m.fetch(ctx, false)
-	if err != nil {
-		return nil, "", err
+	r = &record{Key: p.key, Conda: p.conda != "", Lay: p.setup != "", Began: time.Now()}
+	if p.setup == "" {
+		from, err = m.fetch(ctx)
 	}
-	if from == "" {
-		if err := errors.Join(os.Mkdir(dir, dirMode), e.cfg.Owner.Give(dir)); err != nil {
-			return nil, "", err
-		}
+	if from == "" && err == nil {
 		err = m.install(ctx)
 	}
-	if err != nil && tied && ctx.Err() == nil && removeAll(dir) == nil { // it may do all the same
-		if from, _, _ = m.fetch(ctx, true); from != "" {
-			err = nil
+	if err != nil && p.setup != "" && ctx.Err() == nil {
+		if from, _ = m.fetch(ctx); from != "" { // why it failed here says more than why none came
+			say(a, "%s; going on with what it left on %s", firstLine(blame(p.want, err)), from)
+			err = ctx.Err()
 		}
 	}
 	if err != nil {
@@ -72,6 +68,9 @@ func (m *maker) python3() string { return filepath.Join(m.dir, pythonName, "bin"
 
 // install installs all that the plan names.
 func (m *maker) install(ctx context.Context) error {
+	if err := errors.Join(removeAll(m.dir), os.Mkdir(m.dir, dirMode), m.e.cfg.Owner.Give(m.dir)); err != nil {
+		return err
+	}
 	if m.copied {
 		m.at = filepath.Join(m.dir, filesName)
 		if err := m.run(ctx, m.dir, nil, "cp", "-a", m.a.Work(), m.at); err != nil {

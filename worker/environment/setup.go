@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/labmesh/labmesh/worker"
 )
@@ -238,11 +239,24 @@ func (l *left) script() []byte {
 
 func quote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
 
-// lay puts what was left in the copy of a bundle into the work directory of an attempt.
+// lay puts what was left in the copy of a bundle into the work directory of an attempt. The files that were sent become older
+// than that: else make and the like would build it all again.
 func (e *Environments) lay(ctx context.Context, a worker.Attempt, in *worker.Installed) error {
-	script := filepath.Join(e.cfg.Dir, in.Name, layName)
+	dir := filepath.Join(e.cfg.Dir, in.Name)
+	script, sh := filepath.Join(dir, layName), e.shellOf(a)
 	if !isFile(script) {
 		return nil
 	}
-	return blame(&want{setup: "what it left"}, e.shellOf(a).run(ctx, a.Work(), nil, "/bin/sh", script, a.Work()))
+	r, _, err := readRecord(dir)
+	if err == nil {
+		before := r.Began.Add(-time.Second).UTC().Format(time.RFC3339Nano) // no other bundle has it: Go and Jest know files by their times
+		err = sh.run(ctx, a.Work(), nil, "find", ".", "-type", "f", "-exec", "touch", "-d", before, "{}", "+")
+	}
+	if err == nil {
+		err = a.MarkSent()
+	}
+	if err == nil {
+		err = sh.run(ctx, a.Work(), nil, "/bin/sh", script, a.Work())
+	}
+	return blame(&want{setup: "what it left"}, err)
 }
