@@ -160,6 +160,22 @@ func TestPackagesWithHashesAreInstalledApart(t *testing.T) {
 	}
 }
 
+// TestTestsGetCopiesOfLargeDirectories, but for installed packages: a walk passes over a link.
+func TestTestsGetCopiesOfLargeDirectories(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, "")
+	wanted := &labmesh.Environment{Setup: `for d in data node_modules; do (mkdir $d; cd $d; seq 1100 | xargs touch); done`}
+	for want, spec := range map[string]labmesh.Spec{"data": tests(wanted), "": runs("x", wanted)} {
+		a := m.attempt(spec)
+		must.Get(m.all.Install(t.Context(), a, func() {}))(t).Release()
+		for _, d := range must.Get(os.ReadDir(a.Work()))(t) {
+			if files := must.Get(os.ReadDir(filepath.Join(a.Work(), d.Name())))(t); len(files) != 1100 || d.IsDir() != (d.Name() == want) {
+				t.Errorf("a task of the kind %s has %v, with %d files", spec.Kind, d, len(files))
+			}
+		}
+	}
+}
+
 // TestALinkToTheProjectLeadsToTheWorkDirectory, also from a directory that tasks share.
 func TestALinkToTheProjectLeadsToTheWorkDirectory(t *testing.T) {
 	t.Parallel()
