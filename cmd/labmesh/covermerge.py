@@ -45,7 +45,7 @@ def warn(earlier: "set[str]", message: "Warning | str", *_: object) -> None:
     """Prints what coverage.py warns of. Pytest passes with that, but it would have had each file that ran, if not those of earlier runs."""
     absent = re.search("No source for code: '(.*)'", str(message))
     if absent and os.path.abspath(absent[1]) not in earlier:
-        print(f"the reports lack {absent[1]}: only a worker had it", file=sys.stderr)
+        print(f"the reports lack {absent[1]}: only a worker had it, and --artifact brings it", file=sys.stderr)
     else:
         print(f"WARNING: {message}")
 
