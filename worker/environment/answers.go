@@ -35,6 +35,8 @@ type question struct {
 	Projects map[string]string `json:"projects,omitempty"` // see [reader.projects]
 	Top      string            `json:"top,omitempty"`      // which of them is asked about
 	Extras   []string          `json:"extras,omitempty"`
+	Others   [][]string        `json:"others,omitempty"` // more of them: a directory, and its extras
+	Lists    map[string]string `json:"lists,omitempty"`  // see [reader.listsOf]
 	Lines    []string          `json:"lines,omitempty"`
 	Check    bool              `json:"check,omitempty"`
 	Deep     bool              `json:"deep,omitempty"` // with what the packages need themselves

@@ -66,12 +66,12 @@ def by_name(doc: object, *keys: str) -> Table:
 class Needs:
     """What a project asks for: `lines` as pip takes them, and the paths of those packages that are its `own`."""
 
-    def __init__(self, texts: "dict[str, str]", top: str) -> None:
+    def __init__(self, texts: "dict[str, str]", top: str, lists: "dict[str, str]") -> None:
         toml = first("tomllib", "tomli", "pip._vendor.tomli", "setuptools._vendor.tomli")
         if toml is None:
             raise ValueError("to read it takes Python 3.11, or pip: install one, or name a requirements.txt")
-        self.top = top
-        self.docs: dict[str, Table] = {}
+        self.top, self.lists = top, lists
+        self.docs: dict[str, Table] = {top: {}}
         self.lines: list[str] = []
         self.own: list[str] = []
         self.seen: set[tuple[str, str]] = set()
@@ -105,13 +105,23 @@ class Needs:
                 return source, base
         return {}, at
 
+    def listed(self, at: str, directive: Table) -> "list[str]":
+        """The packages in the files that a project names to setuptools."""
+        files = directive.get("file", [])
+        texts = [self.lists.get(posixpath.normpath(posixpath.join(at, name)), "") for name in ([files] if isinstance(files, str) else files)]
+        lines = (re.sub(r"(^|\s)#.*", "", line).strip() for text in texts for line in text.splitlines())
+        return [line for line in lines if line and not line.startswith("-")]
+
     def take(self, at: str, extras: Sequence[str], groups: Sequence[str] = ()) -> None:
         """Takes the dependencies of the project in a directory, with some of its extras and groups."""
         doc = self.docs.get(at, {})
         if at != self.top and at not in self.own and table(doc, "tool", "uv").get("package", True):
             self.own.append(at)
-        lists = [("", table(doc, "project").get("dependencies"))]
-        lists += [("extra " + name, by_name(doc, "project", "optional-dependencies").get(plain(name))) for name in extras]
+        dynamic = table(doc, "tool", "setuptools", "dynamic")
+        optional = {name: self.listed(at, files) for name, files in by_name(dynamic, "optional-dependencies").items()}
+        optional.update(by_name(doc, "project", "optional-dependencies"))
+        lists = [("", table(doc, "project").get("dependencies") or self.listed(at, table(dynamic, "dependencies")))]
+        lists += [("extra " + name, optional.get(plain(name))) for name in extras]
         lists += [("group " + name, by_name(doc, "dependency-groups").get(plain(name))) for name in groups]
         lists += [("dev", table(doc, "tool", "uv").get("dev-dependencies"))] if "dev" in groups else []
         for key, lines in lists:
@@ -157,11 +167,13 @@ def address(source: Table) -> str:
     return url + "#subdirectory=" + source["subdirectory"] if url and "subdirectory" in source else url
 
 
-def packages(texts: "dict[str, str]", top: str, extras: "list[str]") -> Needs:
-    """The needs of a project with some extras and groups. The root of a workspace has those of all its members."""
-    needs = Needs(texts, top)
-    for at in needs.members(top):
-        needs.take(at, sorted(extras), sorted(extras))
+def packages(ask: Table) -> Needs:
+    """The needs of a project with some extras and groups, and of others. The root of a workspace has those of all its members."""
+    needs, extras = Needs(ask["projects"], ask.get("top", ""), ask.get("lists", {})), sorted(ask.get("extras", []))
+    for at in needs.members(needs.top):
+        needs.take(at, extras, extras)
+    for at, *more in ask.get("others", []):
+        needs.take(at, more)
     return needs
 
 
@@ -201,7 +213,7 @@ def lacking(lines, deep):
 def answer(ask):
     out = {"about": about()}
     if "projects" in ask:
-        needs = packages(ask["projects"], ask["top"], ask.get("extras") or [])
+        needs = packages(ask)
         out["lines"], out["own"] = needs.lines, needs.own
     if ask.get("check"):
         out["lacks"] = lacking((ask.get("lines") or []) + out.get("lines", []), ask.get("deep"))

@@ -31,7 +31,7 @@ func Named(dir string, files []string) (paths []string, own bool, err error) {
 			var text []byte
 			text, err = r.text(name)
 			own = own || namesOthers.Match(text)
-			r.named = append(r.named, name)
+			r.named = append(append(r.named, name), r.listsOf(path.Dir(name), string(text))...)
 		case strings.HasSuffix(base, ".yml"), strings.HasSuffix(base, ".yaml"):
 			err = r.condaFile(name)
 			r.named = append(r.named, name)

@@ -38,10 +38,7 @@ type plan struct {
 	lacks  string       // what the machine's interpreter does not have, where nobody asked for an environment
 }
 
-var (
-	mentionsPytest = regexp.MustCompile(`(?im)^\s*pytest([^\w.]|$)`)
-	projectItself  = regexp.MustCompile(`^\.(?:/)?(?:\[([^\]]*)\])?$`)
-)
+var mentionsPytest = regexp.MustCompile(`(?im)^\s*pytest([^\w.]|$)`)
 
 // plan reads what w names, and finds out how to install it. It is nil where nothing is to be installed.
 func (e *Environments) plan(ctx context.Context, a worker.Attempt, w *want) (*plan, error) {
@@ -103,21 +100,18 @@ func (e *Environments) examine(ctx context.Context, p *plan, r *reader, project 
 	if p.found || len(r.own) == 0 {
 		p.files, p.lines = nil, r.pip
 	}
-	if p.found { // the project's own packages are found in the work directory
-		q.Lines = r.lines
-		for _, own := range r.own {
-			if m := projectItself.FindStringSubmatch(own); m != nil && r.there(pyproject) {
-				project, q.Extras = pyproject, append(strings.FieldsFunc(m[1], func(c rune) bool { return c == ',' || c == ' ' }), p.extras()...)
-			}
-		}
-	}
 	if project != "" {
-		q.Top = path.Dir(project)
-		if q.Projects, err = r.projects(project); err != nil {
+		if err := r.askOf(&q, project); err != nil {
 			return false, unusable(err)
 		}
 	}
-	if project != "" || q.Check {
+	if p.found { // the project's own packages are found in the work directory
+		q.Lines = r.lines
+		if err := r.askOfOwn(&q); err != nil {
+			return false, unusable(err)
+		}
+	}
+	if q.Projects != nil || q.Check {
 		said, err := e.asked.ask(ctx, p.python, q)
 		if err == nil && (p.lock == "" || !p.found) {
 			err = p.take(r, said)

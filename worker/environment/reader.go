@@ -77,8 +77,8 @@ var (
 	option  = regexp.MustCompile(`^(?:-([rcef])\s*=?\s*|--(requirement|constraint|editable|find-links)(?:\s+|=))(\S.*)$`)
 	options = map[string]string{"r": "requirement", "c": "constraint", "e": "editable", "f": "find-links"}
 	hashes  = regexp.MustCompile(`\s--\S.*$`) // what may follow a package
-	atFile  = regexp.MustCompile(`@\s*file:`)
 	archive = regexp.MustCompile(`\.(whl|zip|tar\.gz|tgz|tar\.bz2)$`)
+	remark  = regexp.MustCompile(`(?m)^[ \t]*#.*$`) // a backslash does not continue it
 )
 
 // requirements reads a file as pip does.
@@ -93,7 +93,7 @@ func (r *reader) requirements(name string, constraint bool) error {
 	if err != nil {
 		return err
 	}
-	for line := range strings.Lines(strings.ReplaceAll(string(text), "\\\n", "")) {
+	for line := range strings.Lines(strings.ReplaceAll(remark.ReplaceAllString(string(text), ""), "\\\n", "")) {
 		if line = strings.TrimSpace(comment.ReplaceAllString(strings.TrimSpace(line), "")); line == "" {
 			continue
 		}
@@ -132,17 +132,18 @@ func (r *reader) line(line, at string, constraint bool) error {
 		return nil
 	}
 	bare := strings.TrimSpace(hashes.ReplaceAllString(line, ""))
+	l, isLocal := localOf(bare)
 	switch {
 	case constraint:
 		return nil
 	case strings.HasPrefix(line, "-"):
 		r.pip = append(r.pip, line)
 		return nil
-	case strings.Contains(bare, "://") && !atFile.MatchString(bare):
-	case archive.MatchString(bare): // which is there already built, or is made from that alone
-		r.pip = append(r.pip, abs(bare))
-		return r.all(bare)
-	case atFile.MatchString(bare), strings.HasPrefix(bare, "file:"), strings.HasPrefix(bare, "."), strings.HasPrefix(bare, "/"), strings.Contains(bare, "/") && !strings.Contains(bare, "@"):
+	case !isLocal:
+	case archive.MatchString(l.path) && (l.absolute == "" || isFile(l.path)): // `pip freeze` also names those of other machines
+		r.lines, r.pip = append(r.lines, l.release()), append(r.pip, l.whole()+line[len(bare):])
+		return r.all(l.path)
+	default:
 		r.own = append(r.own, bare)
 		return nil
 	}

@@ -81,6 +81,38 @@ func TestAPackageWithASourceIsNotTakenFromTheIndex(t *testing.T) {
 	}
 }
 
+// TestWhatALineNamesByAPathIsInstalledAsPipWould, or what it depends on where it is a directory.
+func TestWhatALineNamesByAPathIsInstalledAsPipWould(t *testing.T) {
+	t.Parallel()
+	const wheel = "v/dep-3.0-py3-none-any.whl"
+	outside := filepath.Join(t.TempDir(), "dep-1.tar.gz")
+	must.Do(t, os.WriteFile(outside, nil, 0o600))
+	for line, want := range map[string]string{
+		wheel: "WORK/" + wheel,
+		"./" + wheel + "[x]; os_name == 'posix' --hash=sha256:0": "WORK/" + wheel + "[x] ; os_name == 'posix' --hash=sha256:0",
+		"./" + wheel + " ; os_name == 'nt'":                      "",
+		"dep[x] @ file:v/dep%2D3.0-py3-none-any.whl":             "WORK/" + wheel + "[x]",
+		"dep @ file://" + outside + "#sha256=0":                  "dep @ file://" + outside + "#sha256=0",
+		"dep @ file:///gone/dep-1-py3-none-any.whl\nother":       "other",
+		"dep @ https://example.org/dep-1.zip":                    "dep @ https://example.org/dep-1.zip",
+		"dep @ ${WHEELS}/dep-1.zip":                              "dep @ ${WHEELS}/dep-1.zip",
+		"# not continued \\\ndep":                                "dep",
+		"-e core":                                                "needed>1",
+		"./core[fast]\n.[more]":                                  "own extra needed>1 quick",
+	} {
+		t.Run(line, func(t *testing.T) {
+			t.Parallel()
+			got := installs(t, tests(nil), "requirements.txt", line+"\n", wheel, "",
+				"pyproject.toml", "[project]\ndependencies = ['own']\noptional-dependencies.more = ['extra']\n",
+				"core/pyproject.toml", "[tool.setuptools.dynamic]\ndependencies.file = 'r/a.in'\noptional-dependencies.fast = {file = ['b.txt']}\n",
+				"core/r/a.in", "needed>1 # why\r\n-r c.txt\r\n", "core/b.txt", "quick")
+			if got != want {
+				t.Errorf("%q, want %q", got, want)
+			}
+		})
+	}
+}
+
 // lock has the form that uv 0.12 writes, without the files of packages.
 const lock = `version = 1
 

@@ -10,8 +10,9 @@ import (
 	"strings"
 )
 
-// How a pyproject.toml names other projects that it takes packages from.
+// How a pyproject.toml or requirements.txt names other projects that it takes packages from.
 var (
+	memberLine  = regexp.MustCompile(`(?m)^(?:(?:-e|--editable)[ =]*(?:file:)?([\w.][\w./-]*)|(?:[\w.-]+ *@ *)?(?:file:)?([\w.][\w.-]*/[\w./-]*))(?:$|[\s\[#])`)
 	memberList  = ofWorkspace("members")
 	excludeList = ofWorkspace("exclude")
 	memberWord  = regexp.MustCompile(`["']([^"']+)["']`)
@@ -37,7 +38,8 @@ func membersOf(root, dir string) (all []string) {
 		}
 		excluded := named(memberWord, group(excludeList, text))
 		members := slices.DeleteFunc(named(memberWord, group(memberList, text)), func(at string) bool { return slices.Contains(excluded, at) })
-		for _, at := range append(members, named(memberPath, text)...) {
+		members = slices.Concat(members, named(memberPath, text), named(memberLine, headOf(filepath.Join(root, queue[0]), "requirements.txt")))
+		for _, at := range members {
 			if project, _ := projectOf(root, at); project == filepath.Join(root, at) && at != "." && !slices.Contains(all, at) {
 				all, queue = append(all, at), append(queue, at)
 			}

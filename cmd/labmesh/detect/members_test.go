@@ -29,6 +29,20 @@ func TestProjectsThatOneTakesPackagesFromAreSources(t *testing.T) {
 	}
 }
 
+func TestProjectsThatARequirementsFileNamesAreSources(t *testing.T) {
+	for line, want := range map[string]string{
+		"-e libs/core": "libs/core/src", "./libs/core[fast] # why": "libs/core/src", "core @ file:libs/core": "libs/core/src",
+		"# -e libs/core": "", "-f libs/core": "", "-e .": "", "../libs/core": "",
+	} {
+		p := Suite{Framework: "pytest", Paths: []string{"test_a.py"}, Root: tree(t, map[string]string{
+			"requirements.txt": "six\r\n" + line + "\r\n", "test_a.py": "", "libs/core/pyproject.toml": "[project]\n", "libs/core/src/core/__init__.py": "",
+		})}
+		if got := strings.Join(p.Project(t.Context()).Sources, " "); got != want {
+			t.Errorf("%s: %q, want %q", line, got, want)
+		}
+	}
+}
+
 // TestWhatAFinderRedirectsToIsSources, as after an editable install by PDM.
 func TestWhatAFinderRedirectsToIsSources(t *testing.T) {
 	p := Suite{Framework: "pytest", Paths: []string{"."}, Root: tree(t, map[string]string{"code/app/__init__.py": "", "more/one.py": ""})}
