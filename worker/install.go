@@ -26,7 +26,7 @@ type Installer interface {
 // Installed is what was installed for an attempt. Release is called when its programs have ended.
 type Installed struct {
 	Name    string            `json:"name,omitempty"`
-	Bin     string            `json:"bin,omitempty"`    // the directory of its programs, the first on PATH
+	Bin     string            `json:"bin,omitempty"`    // the directories of its programs, the first on PATH
 	Python  string            `json:"python,omitempty"` // its interpreter, if it has one
 	Env     map[string]string `json:"env,omitempty"`    // more variables, where the task says nothing else
 	Release func()            `json:"-"`

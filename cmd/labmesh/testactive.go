@@ -14,7 +14,7 @@ import (
 
 // activateThere has a suite run in the environment that it would run in here, on the workers that have it.
 func (r *testRun) activateThere(ctx context.Context, task *labmesh.Spec) {
-	if task.Environment != nil || r.p.Framework == suiterun.Go {
+	if r.p.Framework == suiterun.Go || !staysActive(task.Environment, r.p.Framework, r.p.Root) {
 		return
 	}
 	at, told := task.Env["VIRTUAL_ENV"]
@@ -22,7 +22,11 @@ func (r *testRun) activateThere(ctx context.Context, task *labmesh.Spec) {
 		at = activate(task, r.p.Framework, r.a.getenv)
 	}
 	if !told && at != "" {
-		r.a.note("labmesh: tests run in %s on workers that can read it; with --requirements none they do not", printable(at))
+		decline := "--requirements none"
+		if task.Environment != nil { // which cannot stand beside a line
+			decline = "--env VIRTUAL_ENV="
+		}
+		r.a.note("labmesh: tests run in %s on workers that can read it; with %s they do not", printable(at), decline)
 	}
 	if idle := idleEnvironment(r.p.Root); !told && at == "" && idle != "" && r.p.Framework == suiterun.Pytest {
 		r.a.note("labmesh: tests do not run in %s: activate it, or begin with `uv run`, `poetry run`, `pixi run` or the like", printable(idle))
@@ -32,6 +36,13 @@ func (r *testRun) activateThere(ctx context.Context, task *labmesh.Spec) {
 			setUnlessGiven(task, suiterun.PytestAt, string(status.Node))
 		}
 	}
+}
+
+// staysActive reports whether what a suite asks to have installed leaves it in that environment. With a line of --setup the workers
+// install the usual files of a project of Python, if it has any.
+func staysActive(asked *labmesh.Environment, framework suiterun.Framework, root string) bool {
+	python := framework == suiterun.Pytest || framework == suiterun.Unittest
+	return asked == nil || environment.KeepsActive(asked, python) && (!python || len(environment.Usual(root)) == 0)
 }
 
 // activate names that environment in the env of a task, and returns its path; "" where there is none.

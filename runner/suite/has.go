@@ -40,7 +40,7 @@ func (f *found) has(a *worker.Attempt) has {
 	}
 	dirs := filepath.SplitList(os.Getenv("PATH"))
 	if a.Installed != nil {
-		dirs = append(dirs, a.Installed.Bin)
+		dirs = append(dirs, filepath.SplitList(a.Installed.Bin)...)
 	}
 	for _, at := range dirs {
 		entries, _ := os.ReadDir(at) // what cannot be read has no programs

@@ -73,6 +73,23 @@ func isConda(at string) bool {
 	return filepath.IsAbs(at) && err == nil && info.IsDir()
 }
 
+// KeepsActive reports whether a task that asks for this still runs in the environment that is active: it has a line and no more.
+// What pip installs there only Python finds, not the scripts of that environment.
+func KeepsActive(asked *labmesh.Environment, python bool) bool {
+	return asked.Setup != "" && asked.Python == "" && len(asked.Files) == 0 && (python || !runsPip.MatchString(asked.Setup))
+}
+
+// onTopOf has programs find in base what they do not find in what was made for them.
+func onTopOf(base, made *worker.Installed) {
+	if made.Bin == "" || packagesIn(filepath.Join(made.Bin, "..", "..")) == 0 {
+		made.Bin, made.Python, made.Env = base.Bin, base.Python, base.Env
+		return
+	}
+	env := maps.Clone(base.Env)
+	maps.Copy(env, made.Env)
+	made.Env, made.Bin = env, made.Bin+string(filepath.ListSeparator)+base.Bin
+}
+
 // active is the environment that was active where a task was submitted; nil where that is not on this machine.
 func active(spec *labmesh.Spec) *worker.Installed {
 	at := spec.Env["VIRTUAL_ENV"]

@@ -2,15 +2,43 @@ package environment_test
 
 import (
 	"encoding/json"
+	"errors"
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/internal/must"
 	"github.com/labmesh/labmesh/worker/environment"
 )
+
+// TestALineRunsOnTopOfTheActiveEnvironment, which it does not change. Without it tests would skip themselves for its packages.
+func TestALineRunsOnTopOfTheActiveEnvironment(t *testing.T) {
+	t.Parallel()
+	m, at := newMachine(t, "exit 1"), t.TempDir()
+	must.Do(t, exec.CommandContext(t.Context(), python, "-m", "venv", "--without-pip", at).Run())
+	site := must.Get(filepath.Glob(filepath.Join(at, "lib", "*", "site-packages")))(t)[0]
+	must.Do(t, errors.Join(os.WriteFile(filepath.Join(site, "dev.pth"), []byte(m.dir), 0o600), os.WriteFile(filepath.Join(m.dir, "mine.py"), nil, 0o600)))
+	must.WriteProgram(t, filepath.Join(at, "bin", "tool"), "#!/bin/sh\n")
+	const installs = `; cd "$VIRTUAL_ENV"/lib/*/site-packages; touch more.py; mkdir more-1.dist-info`
+	for line, imports := range map[string]string{"": "mine", installs: "mine, more"} {
+		spec := tests(&labmesh.Environment{Setup: "tool && python -c 'import mine' || exit 1" + line})
+		spec.Env = map[string]string{"VIRTUAL_ENV": at}
+		in := must.Get(m.all.Install(t.Context(), m.attempt(spec), func() {}))(t)
+		if out, err := exec.CommandContext(t.Context(), in.Python, "-c", "import "+imports).CombinedOutput(); err != nil {
+			t.Errorf("%s: %s", imports, out)
+		}
+		if !strings.HasSuffix(in.Bin, filepath.Join(at, "bin")) || (in.Env["VIRTUAL_ENV"] == at) != (line == "") {
+			t.Errorf("%s: %+v", imports, in)
+		}
+	}
+	if left := must.Get(os.ReadDir(site))(t); len(left) != 1 {
+		t.Errorf("the environment has %v", left)
+	}
+}
 
 func TestASuiteRunsInTheActiveCondaEnvironment(t *testing.T) {
 	t.Parallel()

@@ -111,6 +111,9 @@ func (e *Environments) Install(ctx context.Context, a worker.Attempt, begins fun
 		in, err = e.within(ctx, a, p, begins)
 	}
 	if err == nil {
+		if w.base != nil {
+			onTopOf(w.base, in)
+		}
 		return in, nil
 	}
 	if w.found && ctx.Err() == nil {

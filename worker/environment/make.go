@@ -81,6 +81,10 @@ func (m *maker) install(ctx context.Context) error {
 	switch {
 	case m.plan.conda != "":
 		err = m.withConda(ctx)
+	case m.python != nil && m.base != nil:
+		if err = m.bare(ctx); err == nil {
+			err = m.besideVirtual(ctx)
+		}
 	case m.python != nil:
 		err = m.withPython(ctx)
 	}
@@ -192,7 +196,13 @@ func (m *maker) besideVirtual(ctx context.Context) error {
 		return nil
 	}
 	const script = `for site in "$1"/lib/python*/site-packages; do shift; printf '%s\n' "$@" >"$site/machine.pth"; break; done`
-	return m.run(ctx, m.dir, nil, append([]string{"/bin/sh", "-c", script, "sh", filepath.Join(m.dir, pythonName)}, m.python.Sites...)...)
+	lines := slices.Clone(m.python.Sites)
+	if m.base != nil { // with what is installed there for development
+		for _, site := range m.python.Sites {
+			lines = append(lines, fmt.Sprintf("import site; site.addsitedir(%+q)", site))
+		}
+	}
+	return m.run(ctx, m.dir, nil, append([]string{"/bin/sh", "-c", script, "sh", filepath.Join(m.dir, pythonName)}, lines...)...)
 }
 
 // byHash parts lines where only some packages have hashes: pip takes those alone, and then the others. Both get the options.

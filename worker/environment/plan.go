@@ -171,7 +171,10 @@ func (p *plan) identify(a worker.Attempt, r *reader, conda, dir string) {
 		r.note("platform", []byte(platform()))
 	}
 	sum := r.sum.Sum(nil)
-	if p.conda == "" && !p.adds { // whose programs know where they are, or rely on what this machine has
+	if p.base != nil {
+		here += p.base.Bin
+	}
+	if p.conda == "" && !p.adds && p.base == nil { // whose programs know where they are, or rely on what this machine has
 		p.key = hex.EncodeToString(sum)
 	} else {
 		here += conda

@@ -25,14 +25,21 @@ const (
 
 // setUp runs the line of the task's own in the copy of the bundle.
 func (m *maker) setUp(ctx context.Context) error {
-	env := []string{"PWD=" + m.at}
+	env, path := []string{"PWD=" + m.at}, []string{m.e.tools.value("PATH")}
+	if m.base != nil {
+		path = append([]string{m.base.Bin}, path...)
+		for name, value := range m.base.Env {
+			env = append(env, name+"="+value)
+		}
+	}
 	if m.python != nil || m.plan.conda != "" {
 		at := filepath.Join(m.dir, pythonName)
 		if err := m.aimPip(ctx); err != nil {
 			return err
 		}
-		env = append(env, "VIRTUAL_ENV="+at, "PATH="+strings.Join([]string{filepath.Join(at, "bin"), filepath.Join(m.dir, aimedName), m.e.tools.value("PATH")}, string(filepath.ListSeparator)))
+		env, path = append(env, "VIRTUAL_ENV="+at), append([]string{filepath.Join(at, "bin"), filepath.Join(m.dir, aimedName)}, path...)
 	}
+	env = append(env, "PATH="+strings.Join(path, string(filepath.ListSeparator)))
 	for name, value := range m.activation {
 		env = append(env, name+"="+value)
 	}
@@ -47,11 +54,13 @@ func (m *maker) setUp(ctx context.Context) error {
 func (m *maker) aimPip(ctx context.Context) error {
 	for _, name := range []string{"pip", "pip3"} {
 		pip := m.e.tools.find(name)
-		if pip == "" {
+		line := fmt.Sprintf(`exec %s --python %s "$@"`, quote(pip), quote(m.python3()))
+		if m.base != nil && isFile(filepath.Join(m.base.Bin, name)) {
+			line = fmt.Sprintf(`exec %s -m pip "$@"`, quote(m.python3()))
+		} else if pip == "" {
 			continue
 		}
 		const write = `mkdir -p "${0%/*}" && printf '#!/bin/sh\n%s\n' "$1" >"$0" && chmod +x "$0"`
-		line := fmt.Sprintf(`exec %s --python %s "$@"`, quote(pip), quote(m.python3()))
 		if err := m.run(ctx, m.dir, nil, "/bin/sh", "-c", write, filepath.Join(aimedName, name), line); err != nil {
 			return err
 		}

@@ -46,6 +46,7 @@ type want struct {
 	command bool     // the tests run by a program of the user's choice
 
 	active *worker.Installed // an environment of this machine that takes the place of all that
+	base   *worker.Installed // or one on top of which the line runs, and then the task
 }
 
 // extras are those of pyproject.toml that are installed with its dependencies. Who names the file works on the project.
@@ -75,6 +76,10 @@ func (e *Environments) wantOf(a worker.Attempt) *want {
 	spec := a.Task.Spec
 	w := &want{}
 	python := w.of(spec)
+	in := active(spec)
+	if in != nil && !w.command && (!python || in.Python == "") {
+		in = nil
+	}
 	if asked := spec.Environment; asked != nil {
 		if asked.Equal(&labmesh.Environment{}) {
 			return nil
@@ -84,10 +89,12 @@ func (e *Environments) wantOf(a worker.Attempt) *want {
 			w.files = e.look(a, w.tests)
 			w.adds = len(w.files) == 0 && w.python == "" && runsPip.MatchString(w.setup)
 		}
+		if in != nil && len(w.files) == 0 && KeepsActive(asked, python) { // whatever the line installs must not get into it
+			w.base, w.python, w.adds = in, in.Python, in.Python != ""
+		}
 		return w
 	}
-	if in := active(spec); in != nil && (w.command || python && in.Python != "") {
-		w.active = in
+	if w.active = in; in != nil {
 		return w
 	}
 	if !python {
