@@ -14,12 +14,16 @@ import (
 
 // activateThere has a suite run in the environment that it would run in here, on the workers that have it.
 func (r *testRun) activateThere(ctx context.Context, task *labmesh.Spec) {
-	if r.p.Framework == suiterun.Go || !staysActive(task.Environment, r.p.Framework, r.p.Root) {
+	python := r.p.Framework == suiterun.Pytest || r.p.Framework == suiterun.Unittest
+	if r.p.Framework == suiterun.Go || task.Environment != nil && !environment.KeepsActive(task.Environment, python) {
 		return
 	}
 	at, told := task.Env["VIRTUAL_ENV"]
 	if !told {
 		at = activate(task, r.p.Framework, r.a.getenv)
+	}
+	if task.Environment != nil && python && len(environment.Usual(r.p.Root)) > 0 { // they are installed beside a line, where that works
+		return
 	}
 	if !told && at != "" {
 		decline := "--requirements none"
@@ -36,13 +40,6 @@ func (r *testRun) activateThere(ctx context.Context, task *labmesh.Spec) {
 			setUnlessGiven(task, suiterun.PytestAt, string(status.Node))
 		}
 	}
-}
-
-// staysActive reports whether what a suite asks to have installed leaves it in that environment. With a line of --setup the workers
-// install the usual files of a project of Python, if it has any.
-func staysActive(asked *labmesh.Environment, framework suiterun.Framework, root string) bool {
-	python := framework == suiterun.Pytest || framework == suiterun.Unittest
-	return asked == nil || environment.KeepsActive(asked, python) && (!python || len(environment.Usual(root)) == 0)
 }
 
 // activate names that environment in the env of a task, and returns its path; "" where there is none.

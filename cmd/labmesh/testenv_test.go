@@ -186,29 +186,6 @@ func TestASuiteTakesTheEnvironmentOfTheFirstPython(t *testing.T) {
 	}
 }
 
-func TestALineAloneLeavesASuiteInTheActiveEnvironment(t *testing.T) {
-	t.Parallel()
-	plain, listing := t.TempDir(), t.TempDir()
-	must.Do(t, os.WriteFile(filepath.Join(listing, "requirements.txt"), nil, 0o600))
-	for _, c := range []struct {
-		asked     labmesh.Environment
-		framework suiterun.Framework
-		root      string
-		want      bool
-	}{
-		{labmesh.Environment{Setup: "pip install ."}, suiterun.Pytest, plain, true},
-		{labmesh.Environment{Setup: "make"}, suiterun.Command, listing, true},
-		{labmesh.Environment{Setup: "make"}, suiterun.Unittest, listing, false},
-		{labmesh.Environment{Setup: "pip install ."}, suiterun.Command, plain, false},
-		{labmesh.Environment{Setup: "make", Python: "3.12"}, suiterun.Pytest, plain, false},
-		{labmesh.Environment{}, suiterun.Pytest, plain, false},
-	} {
-		if staysActive(&c.asked, c.framework, c.root) != c.want {
-			t.Errorf("%+v", c)
-		}
-	}
-}
-
 func TestTheOrderOfFilesGoesWithAWholeSuiteAlone(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()

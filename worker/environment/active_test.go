@@ -40,6 +40,25 @@ func TestALineRunsOnTopOfTheActiveEnvironment(t *testing.T) {
 	}
 }
 
+func TestOnlyALineAloneLeavesASuiteInTheActiveEnvironment(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		asked        labmesh.Environment
+		python, want bool
+	}{
+		{labmesh.Environment{Setup: "pip install ."}, true, true},
+		{labmesh.Environment{Setup: "make"}, false, true},
+		{labmesh.Environment{Setup: "pip install ."}, false, false},
+		{labmesh.Environment{Setup: "make", Python: "3.12"}, true, false},
+		{labmesh.Environment{Setup: "make", Files: []string{"a.txt"}}, true, false},
+		{labmesh.Environment{}, true, false},
+	} {
+		if environment.KeepsActive(&c.asked, c.python) != c.want {
+			t.Errorf("%+v", c)
+		}
+	}
+}
+
 func TestASuiteRunsInTheActiveCondaEnvironment(t *testing.T) {
 	t.Parallel()
 	m, at := newMachine(t, "exit 1", "uv", uv), t.TempDir()

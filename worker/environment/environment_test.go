@@ -494,6 +494,23 @@ func TestALineRunsOnEachMachineThatCan(t *testing.T) {
 	}
 }
 
+// TestALineRunsWithoutFilesThatNobodyNamed where they cannot be installed, as without a network, and the machine has what they list.
+func TestALineRunsWithoutFilesThatNobodyNamed(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, "echo 'error: dns error'; exit 1", "uv", uv)
+	for _, c := range []struct {
+		lists string
+		named []string
+		runs  bool
+	}{{"pip", nil, true}, {"nope", nil, false}, {"pip", []string{"requirements.txt"}, false}} {
+		a := m.attempt(runs("python3", &labmesh.Environment{Setup: "touch left", Files: c.named}), "requirements.txt", c.lists)
+		_, err := m.all.Install(t.Context(), a, func() {})
+		if _, missing := os.Stat(filepath.Join(a.Work(), "left")); (err == nil) != c.runs || (missing == nil) != c.runs || strings.Contains(said(a), "going on") != c.runs {
+			t.Errorf("%+v: %v, %q", c, err, said(a))
+		}
+	}
+}
+
 // TestWhatALineHasBuiltIsNewerThanItsSources in each work directory, and these have not changed since they were sent.
 func TestWhatALineHasBuiltIsNewerThanItsSources(t *testing.T) {
 	t.Parallel()

@@ -95,7 +95,11 @@ func (e *Environments) Close() { e.building.Wait() }
 
 // Install is that of [worker.Installer].
 func (e *Environments) Install(ctx context.Context, a worker.Attempt, begins func()) (*worker.Installed, error) {
-	w := e.wantOf(a)
+	return e.provide(ctx, a, e.wantOf(ctx, a), begins)
+}
+
+// provide gives an attempt what it wants, or what it can do with.
+func (e *Environments) provide(ctx context.Context, a worker.Attempt, w *want, begins func()) (*worker.Installed, error) {
 	if w == nil {
 		return nil, nil
 	}
@@ -116,9 +120,9 @@ func (e *Environments) Install(ctx context.Context, a worker.Attempt, begins fun
 		}
 		return in, nil
 	}
-	if w.found && ctx.Err() == nil {
+	if w.doesWithout(err) && ctx.Err() == nil {
 		say(a, "%s; going on with what this machine has", firstLine(err))
-		return nil, nil
+		return e.provide(ctx, a, w.instead, begins)
 	}
 	return nil, err
 }

@@ -22,7 +22,7 @@ func (e *Environments) use(ctx context.Context, a worker.Attempt, p *plan, begin
 		if err != nil || in != nil {
 			if err == nil {
 				err = e.lay(ctx, a, in)
-			} else if !p.found && !told {
+			} else if !p.doesWithout(err) && !told {
 				say(a, "%s", firstLine(err))
 			}
 			if err != nil && in != nil {
@@ -40,7 +40,7 @@ func (e *Environments) use(ctx context.Context, a worker.Attempt, p *plan, begin
 		case errors.Is(w.err, context.Canceled): // the attempt for which it was made has gone: another goes on
 		case w.err != nil:
 			var r *refusal
-			if errors.As(w.err, &r) && !p.found && len(r.tool.said) > 0 {
+			if errors.As(w.err, &r) && !p.doesWithout(w.err) && len(r.tool.said) > 0 {
 				lines := r.tool.said[max(len(r.tool.said)-toldLines, 0):]
 				say(a, "%s said last:\n%s\n", r.tool.program, strings.Join(lines, "\n"))
 			}
@@ -106,7 +106,7 @@ func (e *Environments) take(a worker.Attempt, p *plan) (in *worker.Installed, w 
 	if x.record != nil {
 		return x.installed(e.hold(x)), nil, false, nil
 	}
-	if x.failed != nil && time.Since(x.at) < x.again(p.found) {
+	if x.failed != nil && time.Since(x.at) < again(p.doesWithout(x.failed)) {
 		return nil, nil, false, x.failed
 	}
 	if own = x.work == nil; own {
@@ -117,8 +117,8 @@ func (e *Environments) take(a worker.Attempt, p *plan) (in *worker.Installed, w 
 }
 
 // again is how long after a failure nothing is tried.
-func (x *entry) again(found bool) time.Duration {
-	if found {
+func again(spared bool) time.Duration {
+	if spared {
 		return foundFor
 	}
 	return failedFor

@@ -1,6 +1,8 @@
 package environment
 
 import (
+	"context"
+	"errors"
 	"os"
 	"path"
 	"path/filepath"
@@ -47,6 +49,14 @@ type want struct {
 
 	active *worker.Installed // an environment of this machine that takes the place of all that
 	base   *worker.Installed // or one on top of which the line runs, and then the task
+
+	instead *want // the line alone, where nobody has named the files and the task can do without them
+}
+
+// doesWithout reports whether the task goes on after this failure to install its files.
+func (w *want) doesWithout(err error) bool {
+	r, ofTool := errors.AsType[*refusal](err)
+	return w.found || w.instead != nil && (!ofTool || r.tool.program != setupName)
 }
 
 // extras are those of pyproject.toml that are installed with its dependencies. Who names the file works on the project.
@@ -72,7 +82,7 @@ func (w *want) names() string {
 }
 
 // wantOf is what a wants, nil for nothing.
-func (e *Environments) wantOf(a worker.Attempt) *want {
+func (e *Environments) wantOf(ctx context.Context, a worker.Attempt) *want {
 	spec := a.Task.Spec
 	w := &want{}
 	python := w.of(spec)
@@ -85,12 +95,22 @@ func (e *Environments) wantOf(a worker.Attempt) *want {
 			return nil
 		}
 		w.files, w.python, w.setup = asked.Files, asked.Python, asked.Setup
-		if len(w.files) == 0 && python {
-			w.files = e.look(a, w.tests)
-			w.adds = len(w.files) == 0 && w.python == "" && runsPip.MatchString(w.setup)
+		if len(w.files) > 0 {
+			return w
 		}
-		if in != nil && len(w.files) == 0 && KeepsActive(asked, python) { // whatever the line installs must not get into it
-			w.base, w.python, w.adds = in, in.Python, in.Python != ""
+		line := *w
+		line.adds = python && w.python == "" && runsPip.MatchString(w.setup)
+		if in != nil && KeepsActive(asked, python) { // whatever the line installs must not get into it
+			line.base, line.python, line.adds = in, in.Python, in.Python != ""
+		}
+		if python {
+			w.files = e.tools.usable(a.Work(), w.tests)
+		}
+		if len(w.files) == 0 {
+			return &line
+		}
+		if w.python == "" && (line.base != nil || e.hasAll(ctx, a, *w)) {
+			w.instead = &line
 		}
 		return w
 	}
@@ -104,10 +124,17 @@ func (e *Environments) wantOf(a worker.Attempt) *want {
 		return nil
 	}
 	w.found = true
-	if w.files = e.look(a, w.tests); len(w.files) == 0 {
+	if w.files = e.tools.usable(a.Work(), w.tests); len(w.files) == 0 {
 		return nil
 	}
 	return w
+}
+
+// hasAll reports whether a task without a line would have nothing installed for the files of w.
+func (e *Environments) hasAll(ctx context.Context, a worker.Attempt, w want) bool {
+	w.found, w.setup = true, ""
+	p, err := e.plan(ctx, a, &w)
+	return p == nil && err == nil
 }
 
 // of reads which program a task runs, and reports whether that is Python's.
@@ -128,9 +155,9 @@ func (w *want) of(spec *labmesh.Spec) bool {
 	return err == nil && w.tests
 }
 
-// look finds the files of a's bundle that say what to install, as far as this machine can.
-func (e *Environments) look(a worker.Attempt, tests bool) []string {
-	return look(a.Work(), tests, e.tools.find("uv") != "", e.tools.conda() != "")
+// usable are the files of a directory that say what to install, as far as these tools can.
+func (t tools) usable(dir string, tests bool) []string {
+	return look(dir, tests, t.find("uv") != "", t.conda() != "")
 }
 
 // look finds the files that say what the project in dir needs, as far as there are tools that can install it.
