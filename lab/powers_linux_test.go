@@ -33,9 +33,9 @@ func TestTasksRunAsAnotherUser(t *testing.T) {
 	n := m.Nodes[0]
 	tree := t.TempDir()
 	must.Do(t, os.WriteFile(filepath.Join(tree, "sent"), []byte("sent\n"), 0o600))
-	script := `id -un; cat sent; stat -c %a sent; echo left > left; echo $HOME; for f in api.json node.key ledger.duckdb; do cat "$0/$f" 2>/dev/null; done; ls "$0" "$0/raft" "$0/attempts" 2>/dev/null; umask; echo over`
+	script := `id -un; cat sent; stat -c %a sent; echo left > left; mkdir ~/.cache && echo ${HOME#"$0"}; for f in api.json node.key ledger.duckdb; do cat "$0/$f" 2>/dev/null; done; ls "$0" "$0/raft" "$0/attempts" 2>/dev/null; umask; echo over`
 	out, err := n.Command(within(t, time.Minute), "run", "--bundle", tree, "--artifact", "left", "--", "sh", "-c", script, n.Dir).CombinedOutput()
-	if err != nil || !strings.Contains(string(out), "nobody\nsent\n644\n/nonexistent\n0022\nover\n") || !strings.Contains(string(out), "it left ") {
+	if err != nil || !strings.Contains(string(out), "nobody\nsent\n644\n/home-65534\n0022\nover\n") || !strings.Contains(string(out), "it left ") {
 		t.Errorf("%v\n%s", err, out)
 	}
 	suite := filepath.Join(tree, "suite")

@@ -191,6 +191,7 @@ func (c Config) withDefaults() Config {
 	if len(c.Work.Lending.KeepFree) > 0 {
 		c.Work.Powers.HideDevices = true // else tasks that ask for none would see them
 	}
+	c.Work.Powers.User = c.Work.Powers.User.LodgedIn(c.DataDir)
 	if c.Log.Profile == (consensus.Profile{}) {
 		c.Log.Profile = consensus.Fast
 	}

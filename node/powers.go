@@ -25,7 +25,7 @@ func letPass(cfg Config) error {
 		return labmesh.RefuseField("task-user", "--task-user: on this machine users may link files that they cannot read, and a task could have the node read them for it: sysctl fs.protected_hardlinks=1")
 	}
 	open := map[string]os.FileMode{datadir.AttemptsDir: 0o711, enginesDir: 0o711}
-	var err error
+	err := user.MakeHome()
 	for name, mode := range open {
 		dir := filepath.Join(cfg.DataDir, name)
 		err = errors.Join(err, os.MkdirAll(dir, mode), os.Chmod(dir, mode))

@@ -1,7 +1,9 @@
 package process
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"os/user"
@@ -18,6 +20,8 @@ import (
 type User struct {
 	Name, Home string
 	keeper.User
+
+	lodges bool // Home is not that of the system
 }
 
 // FindUser looks a user up by name or number. Only root can run programs as another.
@@ -50,6 +54,28 @@ func FindUser(name string) (*User, error) {
 		}
 	}
 	return u, nil
+}
+
+// LodgedIn is the user with a home below dir where it has none, as nobody: Go, pip and npm keep their caches there. Nil stays nil.
+func (u *User) LodgedIn(dir string) *User {
+	if u == nil {
+		return nil
+	}
+	home, err := filepath.Abs(filepath.Join(dir, fmt.Sprint("home-", u.UID)))
+	if _, has := os.Stat(u.Home); err != nil || !errors.Is(has, fs.ErrNotExist) {
+		return u
+	}
+	lodger := *u
+	lodger.Home, lodger.lodges = home, true
+	return &lodger
+}
+
+// MakeHome makes the home that [User.LodgedIn] has named, if any.
+func (u *User) MakeHome() error {
+	if !u.lodges {
+		return nil
+	}
+	return errors.Join(os.MkdirAll(u.Home, 0o700), os.Lchown(u.Home, int(u.UID), int(u.GID)))
 }
 
 // Enters says what keeps the user from a directory.

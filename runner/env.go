@@ -7,6 +7,7 @@ import (
 	"os/user"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -91,12 +92,14 @@ func inherit(environ []string) []string {
 			base = append(base, v)
 		}
 	}
-	name := ""
+	name, home := "", ""
 	if u, err := user.Current(); err == nil {
-		name = u.Username
+		if name = u.Username; runtime.GOOS != "windows" { // which has other variables for it
+			home = u.HomeDir
+		}
 	}
 	// What a login shell would have set, and a node that was started as a service has not. No task has a terminal.
-	for _, v := range [][2]string{{"PATH", defaultPath}, {"LANG", "C.UTF-8"}, {"USER", name}, {"LOGNAME", name}, {"SHELL", shell}, {"TERM", "dumb"}} {
+	for _, v := range [][2]string{{"PATH", defaultPath}, {"LANG", "C.UTF-8"}, {"HOME", home}, {"USER", name}, {"LOGNAME", name}, {"SHELL", shell}, {"TERM", "dumb"}} {
 		if !has[v[0]] && v[1] != "" {
 			base = append(base, v[0]+"="+v[1])
 		}

@@ -79,8 +79,8 @@ func (f *options) run(cmd *cobra.Command, version, key string) (err error) {
 		return fmt.Errorf("make a directory for what runs: %w", err)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	if powers.User != nil {
-		if err := os.Chmod(dir, 0o711); err != nil { // it is to pass, not to look
+	if powers.User = powers.User.LodgedIn(dir); powers.User != nil {
+		if err := errors.Join(os.Chmod(dir, 0o711), powers.User.MakeHome()); err != nil { // it is to pass, not to look
 			return fmt.Errorf("let %s pass to its tasks: %w", powers.User.Name, err)
 		}
 	}
