@@ -226,7 +226,8 @@ func (m *maker) requirements(lines []string) (args []string, err error) {
 	if len(lines) > 0 {
 		file := filepath.Join(m.a.Tmp(), packageName)
 		args = append(args, "-r", file)
-		err = m.a.WriteShared(file, []byte(strings.ReplaceAll(strings.Join(lines, "\n"), theBundle, m.at)+"\n"))
+		here := strings.NewReplacer("file://"+theBundle, fileURL(m.at), theBundle, m.at)
+		err = m.a.WriteShared(file, []byte(here.Replace(strings.Join(lines, "\n"))+"\n"))
 	}
 	return args, err
 }

@@ -6,6 +6,7 @@ import (
 	"hash"
 	"io"
 	"io/fs"
+	"net/url"
 	"os"
 	"path"
 	"path/filepath"
@@ -116,7 +117,7 @@ func (r *reader) line(line, at string, constraint bool) error {
 		case kind == "requirement":
 			return r.requirements(from(at, value), constraint)
 		case kind == "constraint":
-			r.pip = append(r.pip, "--constraint "+abs(from(at, value)))
+			r.pip = append(r.pip, "--constraint "+inOption(from(at, value)))
 			return r.requirements(from(at, value), true)
 		case kind == "editable":
 			r.own = append(r.own, value)
@@ -125,7 +126,7 @@ func (r *reader) line(line, at string, constraint bool) error {
 			if !r.there(from(at, value)) {
 				at = "." // pip looks there, too
 			}
-			r.pip = append(r.pip, "--find-links "+abs(from(at, value)))
+			r.pip = append(r.pip, "--find-links "+inOption(from(at, value)))
 			return r.all(from(at, value))
 		}
 		r.pip = append(r.pip, line)
@@ -169,6 +170,16 @@ func abs(name string) string {
 	}
 	return theBundle + "/" + path.Clean(name)
 }
+
+// inOption is that as a URL: pip and uv do not read quotes alike, and the path may have a blank.
+func inOption(name string) string {
+	if filepath.IsAbs(name) {
+		return fileURL(name)
+	}
+	return "file://" + theBundle + strings.TrimPrefix(fileURL("/"+path.Clean(name)), "file://")
+}
+
+func fileURL(whole string) string { return (&url.URL{Scheme: "file", Path: whole}).String() }
 
 func (r *reader) there(name string) bool {
 	_, err := r.root.Stat(filepath.FromSlash(name))

@@ -2,6 +2,7 @@ package environment_test
 
 import (
 	"io/fs"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -36,7 +37,7 @@ func installs(t *testing.T, spec labmesh.Spec, files ...string) string {
 	words = slices.DeleteFunc(words, func(w string) bool {
 		return w == in.Python || strings.HasSuffix(w, ".txt") || slices.Contains([]string{"pip", "install", "--python", "-r", "--frozen", "--no-install-project"}, w)
 	})
-	return strings.NewReplacer(a.Work(), "WORK", filepath.Join(m.cfg.Dir, in.Name, "files"), "COPY").Replace(strings.Join(words, " "))
+	return strings.NewReplacer((&url.URL{Path: a.Work()}).String(), "WORK", a.Work(), "WORK", filepath.Join(m.cfg.Dir, in.Name, "files"), "COPY").Replace(strings.Join(words, " "))
 }
 
 func tests(e *labmesh.Environment) labmesh.Spec {
@@ -97,6 +98,7 @@ func TestWhatALineNamesByAPathIsInstalledAsPipWould(t *testing.T) {
 		"dep @ https://example.org/dep-1.zip":                    "dep @ https://example.org/dep-1.zip",
 		"dep @ ${WHEELS}/dep-1.zip":                              "dep @ ${WHEELS}/dep-1.zip",
 		"# not continued \\\ndep":                                "dep",
+		"-f 'v w'\ndep":                                          "--find-links file://WORK/v%20w dep",
 		"-e core":                                                "needed>1",
 		"./core[fast]\n.[more]":                                  "own extra needed>1 quick",
 	} {
