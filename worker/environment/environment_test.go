@@ -511,6 +511,14 @@ func TestALineRunsWithoutFilesThatNobodyNamed(t *testing.T) {
 	}
 }
 
+// TestAProgramThatWasSentIsOlderThanItsSources: they may have changed since it was built, and its tests would pass.
+func TestAProgramThatWasSentIsOlderThanItsSources(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, "")
+	a := m.attempt(runs("x", &labmesh.Environment{Setup: "test a.c -nt build/a_test && ! test a.c -nt z.c"}), "a.c", "", "build/a_test", "\x7fELF", "z.c", "int z;")
+	must.Get(m.all.Install(t.Context(), a, func() {}))(t).Release()
+}
+
 // TestWhatALineHasBuiltIsNewerThanItsSources in each work directory, and these have not changed since they were sent.
 func TestWhatALineHasBuiltIsNewerThanItsSources(t *testing.T) {
 	t.Parallel()

@@ -73,6 +73,9 @@ func (m *maker) install(ctx context.Context) error {
 	}
 	if m.copied {
 		m.at = filepath.Join(m.dir, filesName)
+		if err := ageCompiled(m.a.Work()); err != nil {
+			return err
+		}
 		if err := m.run(ctx, m.dir, nil, "cp", "-a", m.a.Work(), m.at); err != nil {
 			return err
 		}

@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,6 +24,34 @@ const (
 	removeName = "remove"
 	aimedName  = "aimed" // see [maker.aimPip]
 )
+
+// compiledStarts are how programs, objects and libraries begin: ELF, ar, Mach-O, and the classes of Java.
+var compiledStarts = []string{"\x7fELF", "!<ar", "\xcf\xfa\xed\xfe", "\xca\xfe\xba\xbe"}
+
+// ageCompiled makes the compiled files of a bundle older than its others. Times do not travel, and make would take a program
+// for up to date whose sources were changed at home.
+func ageCompiled(dir string) error {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	before := time.Now().Add(-24 * time.Hour)
+	return fs.WalkDir(root.FS(), ".", func(name string, d fs.DirEntry, err error) error {
+		if err != nil || !d.Type().IsRegular() {
+			return nil //nolint:nilerr // a name that is not UTF-8 keeps its time
+		}
+		if f, err := root.Open(name); err == nil {
+			var start [4]byte
+			_, _ = f.Read(start[:]) // a shorter file is no program
+			_ = f.Close()
+			if slices.Contains(compiledStarts, string(start[:])) {
+				return root.Chtimes(name, before, before)
+			}
+		}
+		return nil
+	})
+}
 
 // setUp runs the line of the task's own in the copy of the bundle.
 func (m *maker) setUp(ctx context.Context) error {
