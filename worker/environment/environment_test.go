@@ -511,6 +511,24 @@ func TestALineRunsWithoutFilesThatNobodyNamed(t *testing.T) {
 	}
 }
 
+// TestALineSeesTheVariablesThatShapeItsBuild, and runs again for other values of these alone.
+func TestALineSeesTheVariablesThatShapeItsBuild(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, "")
+	for _, c := range [][2]string{{"-O1", "1"}, {"-O1", "2"}, {"-O2", "2"}} {
+		spec := runs("x", &labmesh.Environment{Setup: `echo run >>"$HOME/asked"; echo ${KIND} $(env | grep -E '^(CFLAGS|SEED)=') >saw`})
+		spec.Env = map[string]string{"CFLAGS": c[0], "SEED": c[1], "KIND": "debug", "HOME": "/elsewhere"}
+		a := m.attempt(spec)
+		must.Get(m.all.Install(t.Context(), a, func() {}))(t).Release()
+		if saw := string(must.Get(os.ReadFile(filepath.Join(a.Work(), "saw")))(t)); saw != "debug CFLAGS="+c[0]+"\n" {
+			t.Errorf("with %v: %q", c, saw)
+		}
+	}
+	if n := m.asked("run"); n != 2 {
+		t.Errorf("it ran %d times", n)
+	}
+}
+
 // TestAProgramThatWasSentIsOlderThanItsSources: they may have changed since it was built, and its tests would pass.
 func TestAProgramThatWasSentIsOlderThanItsSources(t *testing.T) {
 	t.Parallel()

@@ -59,14 +59,28 @@ func (t tools) value(name string) string {
 // ofTools matches variables by which people tell tools where packages are, and what else to mind.
 var ofTools = regexp.MustCompile(`^(PIP|UV|CONDA|MAMBA|NPM_CONFIG|npm_config|CARGO)_`)
 
+var (
+	// ofBuilds matches those that shape what a line builds.
+	ofBuilds = regexp.MustCompile(`^(CC|CXX|FC|(C|CXX|CPP|F|LD|MAKE|RUST|GO)FLAGS|LDLIBS|(CGO|CMAKE|SKBUILD)_\w+)$`)
+	// ofPlace matches those that are the machine's for a line, also where it reads them.
+	ofPlace = regexp.MustCompile(`^(PATH|PYTHONPATH|VIRTUAL_ENV|HOME|PWD|TMPDIR)$`)
+	inLine  = regexp.MustCompile(`\$\{?(\w+)`)
+)
+
 // usual is how tools are told not to ask, and not to wait for long for an index that cannot be reached. What the
 // machine or the task says goes before it.
 var usual = []string{"PIP_RETRIES=1", "PIP_NO_INPUT=1", "PIP_DISABLE_PIP_VERSION_CHECK=1", "PIP_ROOT_USER_ACTION=ignore", "PIP_PROGRESS_BAR=off", "UV_HTTP_RETRIES=1", "UV_NO_PROGRESS=1", "CONDA_ALWAYS_YES=true", "MAMBA_ALWAYS_YES=true"}
 
 // told are the variables of a task that decide what is installed for it.
 func told(a worker.Attempt) (list []string) {
+	line := ""
+	if e := a.Task.Spec.Environment; e != nil {
+		line = e.Setup
+	}
+	read := inLine.FindAllStringSubmatch(line, -1)
 	for name, value := range a.Task.Spec.Env {
-		if ofTools.MatchString(name) {
+		named := slices.ContainsFunc(read, func(m []string) bool { return m[1] == name }) && !ofPlace.MatchString(name)
+		if ofTools.MatchString(name) || line != "" && ofBuilds.MatchString(name) || named {
 			list = append(list, name+"="+value)
 		}
 	}
