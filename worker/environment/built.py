@@ -52,7 +52,7 @@ def unlike(base: Path, site: Path, files: "list[str]") -> "Iterator[Path]":
         for file in sorted(at for at in (base / package).rglob("*") if at.is_file()):
             name = file.relative_to(base).as_posix()
             if name in installed:
-                if not filecmp.cmp(str(file), str(site / name), shallow=False):
+                if file.suffix != ".so" and not filecmp.cmp(str(file), str(site / name), shallow=False):
                     yield file
             elif not FOR_DEVELOPERS.search(name) and (file.suffix == ".py" or os.fsencode(file.name) in code):
                 yield file
@@ -73,7 +73,7 @@ def pack(archive: str, copy: Path, sent: Path, got: Path) -> "list[str]":
                 continue
             for name in files:
                 to = (got / base.relative_to(sent) / name).resolve()
-                if is_built(base, name) and got in to.parents and not to.exists():
+                if is_built(base, name) and got in to.parents and (name.endswith(".so") or not to.exists()):  # one that was sent may be old
                     tar.add(str(site / name), str(to.relative_to(got)))
             if base != sent:  # `python -m pytest` imports those of the top at home too
                 differ += [str(file.relative_to(sent)) for file in unlike(base, site, files)]
