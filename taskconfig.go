@@ -96,6 +96,9 @@ const LocaleVariable = "MESH_TEST_LOCALE"
 // UmaskVariable, in the env of a task, has the umask of its programs in octal. It lets nobody write whom that of the worker does not.
 const UmaskVariable = "MESH_TEST_UMASK"
 
+// TimesVariable, in the env of a task with a bundle, says in which order the files of that were written. Package content/ages has its form.
+const TimesVariable = "MESH_TEST_TIMES"
+
 // SearchVariable is before the name of one of [SearchPaths] in the env of a task, as in MESH_TEST_PATH=bin:... That lists directories
 // of the bundle, and SearchRest for those that the worker has.
 const (

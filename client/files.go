@@ -53,6 +53,8 @@ type BundleOptions struct {
 	// Private is called for each file that is sent though it looks like a key or a
 	// password, git does not track it, and no rule asks for it.
 	Private func(path string)
+	// Packed is called for each regular file of the bundle, in the order of the bundle, with the time of its last change.
+	Packed func(path string, written time.Time)
 	// Begin is called before anything is sent. LeftOut and Private have told of all files by then.
 	Begin func()
 	// Progress is called now and then with how far it is, never by two goroutines at once.
@@ -75,7 +77,7 @@ func (c *Client) UploadBundle(ctx context.Context, dir string, opts BundleOption
 	u := &upload{c: c, progress: opts.Progress, seen: map[content.Hash]bool{}}
 	m, err := pack.Dir(ctx, dir, pack.Options{
 		Paths: opts.Paths, Beside: opts.Beside, Built: opts.Built, TookBuilt: opts.TookBuilt, NoIgnore: opts.NoIgnore, Rules: opts.Rules, Unused: opts.Unused,
-		Outline: opts.Outline, Refused: opts.Refused, LeftOut: opts.LeftOut, Private: opts.Private, Begin: opts.Begin, Limits: content.Bundle(),
+		Outline: opts.Outline, Refused: opts.Refused, LeftOut: opts.LeftOut, Private: opts.Private, Packed: opts.Packed, Begin: opts.Begin, Limits: content.Bundle(),
 	}, u.put)
 	if err == nil {
 		err = u.flush(ctx)

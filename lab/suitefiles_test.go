@@ -111,3 +111,35 @@ func TestASnapshotThatStaysOnTheWorkerIsNamed(t *testing.T) {
 		}
 	}
 }
+
+// TestMakeBuildsWhatIsOutOfDateHere, and nothing else: a suite passed over a broken source, since its old product went along.
+func TestMakeBuildsWhatIsOutOfDateHere(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("make"); err != nil {
+		t.Skip("no make")
+	}
+	n, dir := start(t, lab.Config{Nodes: 1}).Nodes[0], t.TempDir()
+	for i, file := range [][2]string{ // the oldest first, and against the order of their names
+		{"z.in", "sound"}, {"y.stale", "old"}, {"x.fresh", "sound"}, {"a.in", "new"},
+		{"Makefile", "all: y.stale x.fresh\ny.stale: a.in\n\tcp a.in $@\nx.fresh: z.in\n\tfalse\n"},
+		{"check.sh", `make -s && grep new y.stale && echo '<testsuite><testcase name="built"/></testsuite>' >"${1:-/dev/null}"`},
+		{"task.yaml", "type: custom\nbundle: .\nconfig: {name: sh, args: [check.sh]}\n"},
+	} {
+		must.Do(t, os.WriteFile(filepath.Join(dir, file[0]), []byte(file[1]), 0o600))
+		must.Do(t, os.Chtimes(filepath.Join(dir, file[0]), time.Time{}, time.Unix(int64(i), 0)))
+	}
+	for _, args := range [][]string{
+		{"test", "--bundle", ".", "--command", "sh {file} {junit}", "check.sh"},
+		{"test", "--bundle", ".", "--setup", "touch other", "--command", "sh {file} {junit}", "check.sh"},
+		{"run", "--bundle", ".", "--", "sh", "check.sh"},
+		{"run", "--bundle", ".", "--setup", "make", "--", "grep", "new", "y.stale"},
+		{"sweep", "--bundle", ".", "--env", "REPORT=r.xml", "--set", "x=1,2", "--", "sh", "-c", `sh check.sh "{x}$REPORT" && test -f {x}r.xml`},
+		{"submit", "--wait", "-f", "task.yaml"},
+	} {
+		cmd := n.Command(within(t, 2*time.Minute), args...)
+		cmd.Dir = dir
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Errorf("%q: %v\n%s", args, err, out)
+		}
+	}
+}

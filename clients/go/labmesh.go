@@ -324,6 +324,7 @@ const (
 	TestXPassed         = now.TestXPassed
 	TestsRecorded       = now.TestsRecorded
 	TimedOut            = now.TimedOut
+	TimesVariable       = now.TimesVariable
 	TokenKeyMade        = now.TokenKeyMade
 	TooLarge            = now.TooLarge
 	UmaskVariable       = now.UmaskVariable

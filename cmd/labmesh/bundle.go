@@ -19,16 +19,35 @@ import (
 // tellAfter is how long an upload takes that is worth a word.
 const tellAfter = 2 * time.Second
 
-// bundleOf is the bundle that a word names: a directory here, which is
+// Each task carries the order in which the files of its bundle were written.
+const (
+	timesBytesMax = 4 << 10
+	timesOfAllMax = 1 << 20 // of the tasks of one command
+)
+
+// shipped is a bundle as tasks name it.
+type shipped struct {
+	id    string
+	times string // their [labmesh.TimesVariable], if they get one
+}
+
+// give makes it the bundle of a task.
+func (b shipped) give(task *labmesh.Spec) {
+	if task.Bundle = b.id; b.times != "" {
+		setUnlessGiven(task, labmesh.TimesVariable, b.times)
+	}
+}
+
+// bundleOf is the bundle that a word names, for so many tasks: a directory here, which is
 // uploaded, or the id of one that was uploaded before.
-func (s *shipping) bundleOf(ctx context.Context, a *app, c *client.Client, word string) (id string, err error) {
-	if err := checkBundle(word); err != nil {
-		return "", err
+func (s *shipping) bundleOf(ctx context.Context, a *app, c *client.Client, word string, tasks int) (b shipped, err error) {
+	if err := checkBundle(word); err != nil || api.ValidContentID(word) {
+		return shipped{id: word}, err
 	}
-	if api.ValidContentID(word) {
-		return word, nil
+	if b.id, err = s.upload(ctx, a, c, word); err == nil && s.ages.Builds {
+		b.times = s.ages.Text(b.id, min(timesBytesMax, timesOfAllMax/max(tasks, 1)))
 	}
-	return s.upload(ctx, a, c, word)
+	return b, err
 }
 
 // checkBundle refuses a word that names no bundle, before anything is asked of a node.
@@ -71,20 +90,20 @@ func (s *shipping) upload(ctx context.Context, a *app, c *client.Client, dir str
 
 // uploadAll uploads the directories that tasks name as their bundles, each once.
 func (s *shipping) uploadAll(ctx context.Context, a *app, c *client.Client, specs []labmesh.Spec) error {
-	ids := map[string]string{}
+	known := map[string]shipped{}
 	for i := range specs {
 		word := specs[i].Bundle
 		if word == "" {
 			continue
 		}
-		if ids[word] == "" {
-			id, err := s.bundleOf(ctx, a, c, word)
+		if known[word].id == "" {
+			b, err := s.bundleOf(ctx, a, c, word, len(specs))
 			if err != nil {
 				return err
 			}
-			ids[word] = id
+			known[word] = b
 		}
-		specs[i].Bundle = ids[word]
+		known[word].give(&specs[i])
 	}
 	return nil
 }

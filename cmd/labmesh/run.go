@@ -150,9 +150,11 @@ func (r *runFlags) run(ctx context.Context, a *app) error {
 		large.remove()
 	}
 	if r.task.bundle != "" {
-		if spec.Bundle, err = r.task.ship.bundleOf(ctx, a, c, r.task.bundle); err != nil {
+		b, err := r.task.ship.bundleOf(ctx, a, c, r.task.bundle, 1)
+		if err != nil {
 			return err
 		}
+		b.give(&spec)
 	}
 	return r.follow(ctx, a, c, spec)
 }

@@ -211,9 +211,11 @@ func programOf(ctx context.Context, a *app, c *client.Client, f *taskFlags, conf
 		conf.Name = here(conf.Name)
 	}
 	spec, err := f.spec(labmesh.Custom, conf, a.lookup)
-	if err == nil && f.bundle != "" {
-		spec.Bundle, err = f.ship.bundleOf(ctx, a, c, f.bundle)
+	if err != nil || f.bundle == "" {
+		return spec, err
 	}
+	b, err := f.ship.bundleOf(ctx, a, c, f.bundle, 1)
+	b.give(&spec)
 	return spec, err
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/labmesh/labmesh/api"
 	"github.com/labmesh/labmesh/client"
+	"github.com/labmesh/labmesh/content/ages"
 )
 
 // Limits on what is kept and said of a directory that is shipped.
@@ -34,6 +35,7 @@ type shipping struct {
 	paths   []string // what of it was sent; none for all
 	leftOut []string
 	refused map[string]error
+	ages    *ages.List
 
 	sent map[string]*shipping // by the ids of bundles, as it was when each was sent
 }
@@ -119,7 +121,7 @@ func (s *shipping) send(ctx context.Context, a *app, c *client.Client, dir strin
 	if err != nil {
 		return "", stats, err
 	}
-	s.root, s.leftOut, s.refused = root, nil, map[string]error{}
+	s.root, s.leftOut, s.refused, s.ages = root, nil, map[string]error{}, &ages.List{}
 	var order, private []string
 	rules, typed := s.of(root)
 	unused := map[string]bool{}
@@ -141,6 +143,7 @@ func (s *shipping) send(ctx context.Context, a *app, c *client.Client, dir strin
 		}
 	}
 	opts.Private = func(p string) { private = append(private, p) }
+	opts.Packed = s.ages.Add
 	begin := opts.Begin
 	opts.Begin = func() {
 		if begin != nil {

@@ -259,7 +259,7 @@ func (s *sweeping) run(ctx context.Context, a *app, wait bool, timeout time.Dura
 
 // send uploads the bundle, whose id all tasks have.
 func (s *sweeping) send(ctx context.Context, a *app, c *client.Client) error {
-	id, err := s.ship.bundleOf(ctx, a, c, s.bundle)
+	b, err := s.ship.bundleOf(ctx, a, c, s.bundle, s.plan.Cells())
 	if err != nil {
 		return err
 	}
@@ -267,7 +267,11 @@ func (s *sweeping) send(ctx context.Context, a *app, c *client.Client) error {
 	if err := json.Unmarshal(s.template, &fields); err != nil {
 		return err
 	}
-	s.bundle, fields["bundle"] = id, json.RawMessage(`"`+id+`"`)
+	s.bundle, fields["bundle"] = b.id, json.RawMessage(`"`+b.id+`"`)
+	env := map[string]json.RawMessage{labmesh.TimesVariable: json.RawMessage(`"` + b.times + `"`)}
+	if b.times != "" && (fields["env"] == nil || json.Unmarshal(fields["env"], &env) == nil) { // else a value of the matrix stands for all variables
+		fields["env"], _ = json.Marshal(env) // its parts are JSON
+	}
 	if s.template, err = json.Marshal(fields); err != nil {
 		return err
 	}

@@ -64,7 +64,7 @@ func (r *testRun) submit(ctx context.Context, spec labmesh.Spec) (reply api.Subm
 }
 
 // ofRunner are the variables that tell of the machine which submits a suite: the next try of a job may have another.
-var ofRunner = []string{labmesh.RootVariable, labmesh.ZoneVariable, labmesh.UmaskVariable, testOpenFiles, suiterun.PytestAt, suiterun.HomeHas, testOrder}
+var ofRunner = []string{labmesh.RootVariable, labmesh.ZoneVariable, labmesh.UmaskVariable, testOpenFiles, suiterun.PytestAt, suiterun.HomeHas, testOrder, labmesh.TimesVariable}
 
 // inEachTry is a job without what differs between its tries. files is the id of its bundle without an outline.
 func inEachTry(job suiterun.Job, files string) suiterun.Job {

@@ -56,6 +56,7 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	plain := opts
 	opts.Outline, opts.TookBuilt = r.outline(cmp.Or(uses.Git, f.ship.needs.asksGit(p.Root))), func(name string) { built = append(built, name) }
 	id, stats, err := f.ship.send(ctx, a, c, p.Root, opts)
+	written := f.ship.ages
 	if r.files = id; err == nil && f.resume != "" && opts.Outline != nil {
 		r.files, _, err = f.ship.send(ctx, newApp(nil, io.Discard, io.Discard, a.lookup), c, p.Root, plain)
 	}
@@ -79,7 +80,8 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	cfg.Imports, cfg.Programs, cfg.Starts = uses.Modules, uses.Programs, r.here.among(uses.Starts)
 	r.noteNamed(named)
 	r.noteDifferences(built, project.Sources, uses)
-	cfg.Mesh, cfg.Task.Bundle, cfg.Task.Labels = c, id, withCommit(cfg.Task.Labels, commit)
+	cfg.Mesh, cfg.Task.Labels = c, withCommit(cfg.Task.Labels, commit)
+	shipped{id, written.Text(id, timesBytesMax)}.give(&cfg.Task)
 	if !f.collectOnly {
 		if taken, err := r.handOver(ctx, &cfg); taken || err != nil {
 			return err

@@ -14,6 +14,7 @@ import (
 	"iter"
 	"runtime"
 	"slices"
+	"time"
 
 	chunkers "github.com/PlakarKorp/go-cdc-chunkers"
 	_ "github.com/PlakarKorp/go-cdc-chunkers/chunkers/jc" // registers its algorithms
@@ -84,6 +85,8 @@ type Options struct {
 	// Private is called for each file that is packed though it looks like a key or
 	// a password, git does not track it, and no rule asks for it.
 	Private func(path string)
+	// Packed is called for each regular file of the tree, in the order of the tree, with the time of its last change.
+	Packed func(path string, written time.Time)
 	// Begin is called when it is known what goes along, before the first chunk is put: of all
 	// files that are there, LeftOut and Private have told by then.
 	Begin func()

@@ -82,14 +82,17 @@ func (s *stream) advance() error {
 		s.done = append(s.done, e.File)
 		return nil
 	}
-	f, mode, err := s.dir.openRegular(e.root, e.name)
+	f, info, err := s.dir.openRegular(e.root, e.name)
 	if err != nil {
 		return s.trees.refuse(s.opts, e.Path, err)
 	}
 	s.open, s.current = f, e.File
 	s.current.Kind = content.Plain
-	if mode&0o100 != 0 {
+	if info.Mode()&0o100 != 0 {
 		s.current.Kind = content.Executable
+	}
+	if s.opts.Packed != nil {
+		s.opts.Packed(e.Path, info.ModTime())
 	}
 	return nil
 }
@@ -107,13 +110,13 @@ type heldDir struct {
 	name    string // of dir in of
 }
 
-func (h *heldDir) openRegular(root *os.Root, file string) (*os.File, os.FileMode, error) {
+func (h *heldDir) openRegular(root *os.Root, file string) (*os.File, os.FileInfo, error) {
 	at, name := path.Split(file)
 	if h.dir == nil || h.of != root || h.name != at {
 		h.close()
 		dir, err := root.OpenRoot(at + ".") // by the dot it opens nothing but a directory
 		if err != nil {
-			return nil, 0, cause(err)
+			return nil, nil, cause(err)
 		}
 		*h = heldDir{root, dir, at}
 	}
@@ -130,19 +133,19 @@ func (h *heldDir) close() {
 // openRegular opens a file for reading. Between the survey and now somebody may
 // have put something else there: a pipe must not make us wait, a link must not
 // lead us elsewhere.
-func openRegular(root *os.Root, name string) (*os.File, os.FileMode, error) {
+func openRegular(root *os.Root, name string) (*os.File, os.FileInfo, error) {
 	f, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOFOLLOW, 0)
 	if err != nil {
-		return nil, 0, cause(err)
+		return nil, nil, cause(err)
 	}
 	info, err := f.Stat()
 	if err == nil && !info.Mode().IsRegular() {
 		err = special(info.Mode())
 	}
 	if err != nil {
-		return nil, 0, errors.Join(err, f.Close())
+		return nil, nil, errors.Join(err, f.Close())
 	}
-	return f, info.Mode(), nil
+	return f, info, nil
 }
 
 // cause is err without the path that the caller names anyway.

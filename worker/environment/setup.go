@@ -28,8 +28,8 @@ const (
 // compiledStarts are how programs, objects and libraries begin: ELF, ar, Mach-O, and the classes of Java.
 var compiledStarts = []string{"\x7fELF", "!<ar", "\xcf\xfa\xed\xfe", "\xca\xfe\xba\xbe"}
 
-// ageCompiled makes the compiled files of a bundle older than its others. Times do not travel, and make would take a program
-// for up to date whose sources were changed at home.
+// ageCompiled makes the compiled files of a bundle older than its others. Make would take a program for up to date that was
+// built for another machine, or whose sources were changed at home where the task does not tell.
 func ageCompiled(dir string) error {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
@@ -139,8 +139,7 @@ func (e *Environments) lay(ctx context.Context, a worker.Attempt, in *worker.Ins
 	}
 	r, _, err := readRecord(dir)
 	if err == nil {
-		before := r.Began.Add(-time.Second).UTC().Format(time.RFC3339Nano) // no other bundle has it: Go and Jest know files by their times
-		err = sh.run(ctx, a.Work(), nil, "find", ".", "-type", "f", "-exec", "touch", "-d", before, "{}", "+")
+		err = a.Date(r.Began.Add(-time.Second)) // no other bundle has it: Go and Jest know files by their times
 	}
 	if err == nil {
 		err = a.MarkSent()

@@ -1,0 +1,108 @@
+package ages_test
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/labmesh/labmesh/content"
+	"github.com/labmesh/labmesh/content/ages"
+	"github.com/labmesh/labmesh/content/pack"
+)
+
+const bundle = "0123456789abcdef"
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// tree writes files with times, in seconds, and lists them as they are packed.
+func tree(t *testing.T, times map[string]int64) (dir string, list *ages.List) {
+	t.Helper()
+	dir, list = t.TempDir(), &ages.List{}
+	for name, at := range times {
+		file := filepath.Join(dir, name)
+		check(t, os.MkdirAll(filepath.Dir(file), 0o700))
+		check(t, os.WriteFile(file, nil, 0o600))
+		check(t, os.Chtimes(file, time.Time{}, time.Unix(at, 0)))
+	}
+	check(t, os.Symlink("nowhere", filepath.Join(dir, "a link")))
+	check(t, os.Mkdir(filepath.Join(dir, "an empty directory"), 0o700))
+	_, err := pack.Dir(t.Context(), dir, pack.Options{Packed: list.Add}, func(context.Context, content.Chunk, []byte) error { return nil })
+	check(t, err)
+	return dir, list
+}
+
+func written(t *testing.T, dir, name string) time.Time {
+	t.Helper()
+	info, err := os.Lstat(filepath.Join(dir, name))
+	check(t, err)
+	return info.ModTime()
+}
+
+var newest = time.Date(2020, 1, 2, 3, 4, 5, 0, time.UTC)
+
+func TestACopyHasTheOrderOfTheTimesAtHome(t *testing.T) {
+	times := map[string]int64{"a": 50, "a.c": 60, "a-b/x": 10, "a.d/y": 60, "b/c/d": 0, "b.o": 4e9, "Z": 55, "gr\xf6\xdfe/\xe4": 20, "ü": 30}
+	dir, list := tree(t, times)
+	check(t, ages.Set(dir, bundle, list.Text(bundle, 100), newest))
+	for a, atA := range times {
+		for b, atB := range times {
+			if got, want := written(t, dir, a).Compare(written(t, dir, b)), cmp.Compare(atA, atB); got != want {
+				t.Errorf("%q compares to %q as %d, and at home as %d", a, b, got, want)
+			}
+		}
+	}
+	if last, first := written(t, dir, "b.o"), written(t, dir, "b/c/d"); !last.Equal(newest) || newest.Sub(first) > time.Second {
+		t.Errorf("the times are from %v to %v, want the second before %v", first, last, newest)
+	}
+}
+
+func TestAShortTextKeepsTheOrderOfTheNewestFiles(t *testing.T) {
+	const files, most = 2000, 500
+	times, byAge := map[string]int64{}, make([]string, files)
+	for i, at := range rand.New(rand.NewPCG(1, 2)).Perm(files) { //nolint:gosec // any order will do
+		byAge[at] = fmt.Sprintf("d%d/%d", i%7, i)
+		times[byAge[at]] = int64(files - at)
+	}
+	dir, list := tree(t, times)
+	text := list.Text(bundle, most)
+	if len(text) > most || list.Text(bundle, 10) != "" {
+		t.Fatalf("%d bytes, want at most %d; and in 10 bytes: %q", len(text), most, list.Text(bundle, 10))
+	}
+	check(t, ages.Set(dir, bundle, text, newest))
+	for age := 1; age < files; age++ {
+		if order := written(t, dir, byAge[age-1]).Compare(written(t, dir, byAge[age])); order < 0 || order == 0 && age < 30 {
+			t.Fatalf("the files at %d and %d from the newest compare as %d", age-1, age, order)
+		}
+	}
+}
+
+func TestATextThatSaysNothingGivesAllFilesOneTime(t *testing.T) {
+	dir, list := tree(t, map[string]int64{"a": 1, "b/c": 2})
+	for i, text := range []string{"", "yes", list.Text("another bundle", 100), bundle[:8] + ":", bundle[:8] + ":\x00?", bundle[:8] + ":______"} {
+		at := newest.Add(time.Duration(i) * time.Hour)
+		check(t, ages.Set(dir, bundle, text, at))
+		if a, c := written(t, dir, "a"), written(t, dir, "b/c"); !a.Equal(at) || !c.Equal(at) {
+			t.Errorf("%q: %v and %v, want %v", text, a, c, at)
+		}
+	}
+}
+
+func TestFilesOfToolsThatCompareTimesAreNoticed(t *testing.T) {
+	for name, want := range map[string]bool{"Makefile": true, "lib/rules.mk": true, "workflow/Snakefile": true, "pkg/fast.pyx": true, "make.py": false, "Makefile/x": false} {
+		var list ages.List
+		list.Add(name, newest)
+		if list.Add("z.txt", newest); list.Builds != want {
+			t.Errorf("%s: %v, want %v", name, list.Builds, want)
+		}
+	}
+}
