@@ -155,7 +155,7 @@ func (b Box) bwrap(p Program) []string {
 		args = append(args, "--ro-bind-try", dir, dir)
 	}
 	for _, file := range []string{b.Self[0], p.Path} { // they may be among what is hidden by now
-		if !b.showsLink(file, p) {
+		if !b.shows(file, p) {
 			args = append(args, "--ro-bind", file, file)
 		}
 	}
@@ -165,14 +165,13 @@ func (b Box) bwrap(p Program) []string {
 	return append(args, "--chdir", p.Dir, "--")
 }
 
-// showsLink reports whether a file is a symbolic link that p sees anyway. Bubblewrap 0.12 mounts nothing on one.
-func (b Box) showsLink(file string, p Program) bool {
-	if _, err := os.Readlink(file); err != nil {
-		return false
-	}
+// shows reports whether p sees a file anyway that bubblewrap may fail to mount on: version 0.12 mounts nothing on a symbolic link,
+// and none does below a directory that the user cannot list.
+func (b Box) shows(file string, p Program) bool {
 	holds := func(dir string) bool { return strings.HasPrefix(file, filepath.Clean(dir)+"/") }
 	hidden := slices.ContainsFunc(b.Hide, holds) || p.Tmp != "" && holds(Tmp)
-	return !hidden || slices.ContainsFunc(b.Show, holds)
+	_, err := os.Readlink(file)
+	return slices.ContainsFunc(b.Show, holds) || err == nil && !hidden
 }
 
 // Probe tries each sandbox with a program, and says which this machine can make,

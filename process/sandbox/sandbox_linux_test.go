@@ -236,6 +236,24 @@ func TestAProgramMayBeALink(t *testing.T) {
 	})
 }
 
+// TestAProgramMayLieBelowADirectoryThatItCannotList, as do the scripts of environments where tasks run as another user.
+func TestAProgramMayLieBelowADirectoryThatItCannotList(t *testing.T) {
+	if os.Getuid() != 0 {
+		t.Skip("it takes root to give a directory away")
+	}
+	each(t, func(t *testing.T, level labmesh.Sandbox) {
+		b := box(t, t.TempDir())
+		b.Show = []string{filepath.Join(b.Hide[0], "envs")}
+		script := filepath.Join(b.Show[0], "bin", "script")
+		must.Do(t, os.MkdirAll(filepath.Dir(script), 0o700))
+		must.WriteProgram(t, script, "#!/bin/sh\n")
+		must.Do(t, errors.Join(os.Chmod(b.Show[0], 0o711), os.Chown(b.Show[0], 12345, 12345))) //nolint:gosec // others are to pass
+		if cmd, out, _ := shut(t, b, level, script, "script"); cmd.Run() != nil {
+			t.Errorf("%s", out)
+		}
+	})
+}
+
 func TestWhatIsNotThereIsSaid(t *testing.T) {
 	t.Parallel()
 	have, absent, _ := sandbox.Box{Self: []string{"/no/such/program"}}.Probe(t.Context())
