@@ -1,7 +1,9 @@
 package environment
 
 import (
+	"context"
 	"encoding/json"
+	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -16,7 +18,10 @@ import (
 // They hold only on a machine that has it.
 const CondaVariable = "MESH_TEST_CONDA"
 
-var variableName = regexp.MustCompile(`\b[A-Z][A-Za-z0-9_]*`)
+var (
+	variableName = regexp.MustCompile(`\b[A-Z][A-Za-z0-9_]*`)
+	plainName    = regexp.MustCompile(`^\w[\w.+-]*$`)
+)
 
 // ActiveConda are the variables of the conda environment that is active for a user; nil where there is none. Of those that its
 // activation sets, only paths and programs of the environment are taken: people keep passwords there too.
@@ -74,7 +79,7 @@ func isConda(at string) bool {
 }
 
 // KeepsActive reports whether a task that asks for this still runs in the environment that is active: it has a line and no more.
-// What pip installs there only Python finds, not the scripts of that environment.
+// A command may have an interpreter of its own, which would not find what pip installs there.
 func KeepsActive(asked *labmesh.Environment, python bool) bool {
 	return asked.Setup != "" && asked.Python == "" && len(asked.Files) == 0 && (python || !runsPip.MatchString(asked.Setup))
 }
@@ -88,6 +93,36 @@ func onTopOf(base, made *worker.Installed) {
 	env := maps.Clone(base.Env)
 	maps.Copy(env, made.Env)
 	made.Env, made.Bin = env, made.Bin+string(filepath.ListSeparator)+base.Bin
+}
+
+// startsPython matches the start of a script that pip or conda has written.
+var startsPython = regexp.MustCompile(`^#!(/bin/sh\n'''exec' )?[^\n]*/bin/python`)
+
+// wrapScripts has the scripts of the environment below, such as pytest and torchrun, find what was installed on top of it.
+func (m *maker) wrapScripts(ctx context.Context) error {
+	const write = `python=$1 below=$2; shift 2; for name; do [ -e "$name" ] || { printf '#!/bin/sh\nexec %s %s/%s "$@"\n' "$python" "$below" "$name" >"$name" && chmod +x "./$name"; } || exit; done`
+	args := []string{"/bin/sh", "-c", write, "sh", quote(m.python3()), quote(m.base.Bin)}
+	scripts, _ := os.ReadDir(m.base.Bin) // its interpreter has just run
+	for _, script := range scripts {
+		if plainName.MatchString(script.Name()) && startsPython.Match(start(filepath.Join(m.base.Bin, script.Name()))) {
+			args = append(args, script.Name())
+		}
+	}
+	return m.run(ctx, filepath.Dir(m.python3()), nil, args...)
+}
+
+// start is the beginning of a regular file.
+func start(name string) []byte {
+	if !isFile(name) {
+		return nil
+	}
+	f, err := os.Open(name)
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+	text, _ := io.ReadAll(io.LimitReader(f, 1024))
+	return text
 }
 
 // active is the environment that was active where a task was submitted; nil where that is not on this machine.

@@ -6,6 +6,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -14,42 +15,46 @@ import (
 )
 
 var (
-	condaPip     = regexp.MustCompile(`(?m)^\s*-\s+["']?-r\s*([^\s"']+)`)
 	condaPackage = regexp.MustCompile(`^(?:\S+::)?([\w.-]+)\s*(?:=?\s*(\d+(?:\.\d+)*)(?:\.?\*)?(?:=\S+)?$|(.*))`) // its name, and a series or another condition
 	// ofActivating matches variables of the tool and of its shell.
 	ofActivating = regexp.MustCompile(`^(CONDA_(SHLVL|EXE|PYTHON_EXE|PROMPT_MODIFIER|PREFIX_\d+|BACKUP_.*)|MAMBA_.*|SHLVL|OLDPWD|PS1)$`)
 )
 
-// condaFile reads a file for conda, which may name some for pip.
+// condaText is what counts here of a file for conda.
+type condaText struct {
+	Dependencies []any
+	Variables    map[string]any
+	broken       bool
+}
+
+// condaFile reads a file for conda, with its lines for pip. Pip runs beside that file.
 func (r *reader) condaFile(name string) error {
 	text, err := r.text(name)
 	if err != nil {
 		return err
 	}
 	r.note("conda", text)
-	for _, m := range condaPip.FindAllSubmatch(text, -1) {
-		if err := r.requirements(path.Join(path.Dir(name), string(m[1])), false); err != nil {
-			return err
+	r.conda.broken = yaml.Unmarshal(text, &r.conda) != nil // conda says what is wrong with it
+	r.cwd = path.Dir(name)
+	defer func() { r.cwd = "" }()
+	for _, entry := range r.conda.Dependencies {
+		more, _ := entry.(map[string]any)
+		forPip, _ := more["pip"].([]any)
+		for _, line := range forPip {
+			if line, _ := line.(string); strings.TrimSpace(line) != "" {
+				if err := r.line(strings.TrimSpace(line), r.cwd, false); err != nil {
+					return err
+				}
+			}
 		}
 	}
 	return nil
 }
 
-// condaLines are the packages of such a file as pip would name them, with Python among them.
-// Where conda has a name of its own, no interpreter has that.
-func condaLines(text []byte) (lines []string, err error) {
-	var file struct{ Dependencies []any }
-	if err := yaml.Unmarshal(text, &file); err != nil {
-		return nil, err
-	}
-	for _, entry := range file.Dependencies {
-		more, _ := entry.(map[string]any)
-		forPip, _ := more["pip"].([]any)
-		for _, line := range forPip {
-			if line, _ := line.(string); line != "" && !strings.ContainsAny(line[:1], "-.") {
-				lines = append(lines, line)
-			}
-		}
+// lines are the packages of conda as pip would name them, with Python among them. Where conda has a name of its own, no
+// interpreter has that.
+func (c condaText) lines() (lines []string) {
+	for _, entry := range c.Dependencies {
 		spec, _ := entry.(string)
 		switch m := condaPackage.FindStringSubmatch(spec); {
 		case m == nil, m[1] == "pip":
@@ -59,22 +64,53 @@ func condaLines(text []byte) (lines []string, err error) {
 			lines = append(lines, m[1]+m[3])
 		}
 	}
-	return lines, nil
+	return lines
 }
 
-// hasConda reports whether the interpreter that a task would find has all that a file for conda lists.
+// hasConda reports whether the interpreter that a task would find has all that a file for conda lists. No machine has its
+// variables, or the other projects of the bundle.
 func (e *Environments) hasConda(ctx context.Context, p *plan, r *reader) bool {
-	text, _ := r.text(p.conda) // it has been read
-	lines, err := condaLines(text)
-	if err != nil {
+	if r.conda.broken || len(r.conda.Variables) > 0 || slices.ContainsFunc(r.ownOf(p.conda), isBelow) {
 		return false
 	}
 	python, usable, err := e.interpreter(ctx, p.want)
 	if err != nil || !usable {
 		return false
 	}
-	said, err := e.asked.ask(ctx, python, question{Lines: append(lines, r.lines...), Check: true})
+	said, err := e.asked.ask(ctx, python, question{Lines: append(r.conda.lines(), r.lines...), Check: true})
 	return err == nil && said.Lacks == ""
+}
+
+// ownOf are the directories of the bundle that a file for conda has pip install, as seen from the bundle.
+func (r *reader) ownOf(conda string) (dirs []string) {
+	for _, line := range r.own {
+		if l, _ := localOf(line); l.absolute == "" {
+			dirs = append(dirs, path.Join(path.Dir(conda), l.path))
+		}
+	}
+	return dirs
+}
+
+func isBelow(dir string) bool { return dir != "." }
+
+// overConda is the line that installs those directories again, for each bundle, on top of the environment: that has them as the
+// first bundle had. It is "" where there are none, and for a suite that nobody asked one for: it imports its project from the sources.
+func (r *reader) overConda(p *plan, suite bool) string {
+	dirs := r.ownOf(p.conda)
+	if p.setup != "" || len(dirs) == 0 || suite && p.found && !slices.ContainsFunc(dirs, isBelow) {
+		return ""
+	}
+	line := "pip install"
+	if dir := path.Dir(p.conda); dir != "." {
+		line = "cd " + quote("./"+dir) + " && " + line
+	}
+	for _, own := range r.own {
+		if slices.Contains(r.editable, own) {
+			line += " -e"
+		}
+		line += " " + quote(own)
+	}
+	return line
 }
 
 // withConda makes an environment of conda.

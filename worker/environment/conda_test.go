@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/labmesh/labmesh/internal/must"
+	"github.com/labmesh/labmesh/worker"
 )
 
 // micromamba behaves as version 2.9 does: it makes an environment of a file at a prefix, and runs programs in that.
@@ -52,12 +53,14 @@ func TestCondaIsLeftAloneWhereTheMachineHasAll(t *testing.T) {
 	for list, made := range map[string]bool{
 		"[python>=3, pip, 'conda-forge::pytest >=6', {pip: [-e ., pluggy]}]": false,
 		"[python=" + series + ", pytest=" + major + "]":                      false,
-		"[python=2.7, pytest]":      true,
-		"[python>=4, pytest]":       true,
-		"['python >=2,<3', pytest]": true,
-		"[pytest=1.*=py_0]":         true,
-		"[pytest, {pip: [nope]}]":   true,
-		"[pytest, c-compiler]":      true,
+		"[python=2.7, pytest]":           true,
+		"[python>=4, pytest]":            true,
+		"['python >=2,<3', pytest]":      true,
+		"[pytest=1.*=py_0]":              true,
+		"[pytest, {pip: [nope]}]":        true,
+		"[pytest, c-compiler]":           true,
+		"[pytest, {pip: [./lib]}]":       true,
+		"[pytest]\nvariables: {SLOW: 1}": true,
 	} {
 		m := newMachine(t, "", "micromamba", micromamba)
 		in := must.Get(m.all.Install(t.Context(), m.attempt(runs("python3", nil), "environment.yml", "channels: [conda-forge]\ndependencies: "+list), func() {}))(t)
@@ -84,5 +87,80 @@ func TestMicromambaTakesWhatItIsTold(t *testing.T) {
 	in := must.Get(m.all.Install(t.Context(), m.attempt(spec, "environment.yml", "dependencies: []\nvariables: {GREETING: hello}\n"), func() {}))(t)
 	if in.Release(); in.Env["GREETING"] != "hello" {
 		t.Errorf("%+v", in)
+	}
+}
+
+// TestWhatPipReadsBesideCondaNamesTheEnvironment: else a suite passes with the packages of an earlier bundle.
+func TestWhatPipReadsBesideCondaNamesTheEnvironment(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, "", "micromamba", micromamba)
+	for line, file := range map[string]string{
+		"./a-1-py3-none-any.whl": "envs/a-1-py3-none-any.whl", "-f ../wheels": "wheels/a.whl", "--requirement a.txt": "envs/a.txt", "-c a.txt": "envs/a.txt",
+	} {
+		names := map[string]bool{}
+		for _, text := range []string{"a==1", "a==2", "a==1"} {
+			a := m.attempt(runs("x", asks("envs/e.yml")), "envs/e.yml", "dependencies: [{pip: ['"+line+"']}]", file, text)
+			in := must.Get(m.all.Install(t.Context(), a, func() {}))(t)
+			in.Release()
+			names[in.Name] = true
+		}
+		if len(names) != 2 {
+			t.Errorf("%s: %d environments for two versions of %s", line, len(names), file)
+		}
+	}
+}
+
+// withPip is micromamba whose environments have a script, and a pip that installs the file lib/mine.py if it is asked for -e ../lib.
+const withPip = `#!/bin/sh
+echo "$*" >>"$UV_TEST_LOG"
+[ "$1" = run ] && { shift 3; exec "$@"; }
+` + python + ` -m venv --without-pip "$4" && cd "$4"/lib/python*/site-packages && mkdir __pycache__ && touch "$4/bin/pip"
+echo 'import os, shutil, sys, sysconfig
+site = sysconfig.get_path("purelib")
+if sys.argv[1:] == ["install", "-e", "../lib"]: shutil.copy("../lib/mine.py", site); os.mkdir(site + "/mine-1.dist-info")' >pip.py
+echo 'print("of the first bundle")' >mine.py
+printf '#!%s\nimport mine\n' "$4/bin/python" >"$4/bin/tool" && chmod +x "$4/bin/tool"
+`
+
+func TestTheProjectsOfEachBundleLieOnTopOfConda(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, "", "micromamba", withPip)
+	var in *worker.Installed
+	for _, version := range []string{"1", "2"} {
+		spec := runs("x", asks("envs/e.yml"))
+		spec.Bundle = strings.Repeat(version, 64)
+		a := m.attempt(spec, "envs/e.yml", "dependencies: [{pip: [-e ../lib]}]", "lib/mine.py", "print("+version+")")
+		in = must.Get(m.all.Install(t.Context(), a, func() {}))(t)
+		for _, line := range []string{"python -c 'import mine'", "tool"} {
+			cmd := exec.CommandContext(t.Context(), "/bin/sh", "-c", line)
+			cmd.Env = []string{"PATH=" + in.Bin}
+			if out, err := cmd.CombinedOutput(); string(out) != version+"\n" {
+				t.Errorf("%s of version %s: %v: %s", line, version, err, out)
+			}
+		}
+		in.Release()
+	}
+	if n := m.asked("create"); n != 1 {
+		t.Errorf("conda has made %d environments", n)
+	}
+	defer m.all.Hold(in.Name)()
+	must.Do(t, m.all.Sweep(t.Context(), func() bool { return true }))
+	for _, dir := range filepath.SplitList(in.Bin) {
+		if _, err := os.Stat(dir); err != nil {
+			t.Errorf("a full disk has taken what is in use: %v", err)
+		}
+	}
+}
+
+func TestTestsGetNoEnvironmentOfCondaThatWasMadeWithoutPytest(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, "", "micromamba", withPip)
+	for list, shared := range map[string]bool{"[numpy]": false, "[numpy, pytest=8]": true} {
+		plain := must.Get(m.all.Install(t.Context(), m.attempt(runs("x", asks("e.yml")), "e.yml", "dependencies: "+list), func() {}))(t)
+		tested := must.Get(m.all.Install(t.Context(), m.attempt(tests(asks("e.yml")), "e.yml", "dependencies: "+list), func() {}))(t)
+		plain.Release()
+		if tested.Release(); (plain.Name == tested.Name) != shared {
+			t.Errorf("%s: %s and %s", list, plain.Name, tested.Name)
+		}
 	}
 }

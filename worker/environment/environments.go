@@ -127,14 +127,14 @@ func (e *Environments) provide(ctx context.Context, a worker.Attempt, w *want, b
 	return nil, err
 }
 
-// within is use, for a bounded time where nobody asked for an environment and the mesh does not know that one is made.
+// within is [plan.use], for a bounded time where nobody asked for an environment and the mesh does not know that one is made.
 func (e *Environments) within(ctx context.Context, a worker.Attempt, p *plan, begins func()) (*worker.Installed, error) {
 	if !p.found || a.Task.Spec.Timeout() == 0 {
-		return e.use(ctx, a, p, begins)
+		return p.use(ctx, e, a, begins)
 	}
 	bounded, cancel := context.WithTimeout(ctx, foundWait)
 	defer cancel()
-	in, err := e.use(bounded, a, p, begins)
+	in, err := p.use(bounded, e, a, begins)
 	if err == nil || bounded.Err() == nil || ctx.Err() != nil {
 		return in, err
 	}
@@ -151,11 +151,17 @@ func (e *Environments) within(ctx context.Context, a worker.Attempt, p *plan, be
 func (e *Environments) Hold(name string) (release func()) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	x := e.all[name]
-	if x == nil {
-		return func() {}
+	var releases []func()
+	for name := range strings.FieldsSeq(name) { // one may lie on top of another
+		if x := e.all[name]; x != nil {
+			releases = append(releases, e.hold(x))
+		}
 	}
-	return e.hold(x)
+	return func() {
+		for _, release := range releases {
+			release()
+		}
+	}
 }
 
 // hold counts one more attempt that uses x. The caller holds mu.

@@ -94,6 +94,9 @@ func (m *maker) install(ctx context.Context) error {
 	if err == nil && m.setup != "" {
 		err = m.setUp(ctx)
 	}
+	if err == nil && m.python != nil && m.base != nil {
+		err = m.wrapScripts(ctx)
+	}
 	if err == nil && m.python != nil {
 		err = m.compile(ctx) // only now: the line may have patched a module
 	}

@@ -35,6 +35,7 @@ type plan struct {
 	direct []string     // the packages that they name
 	copied bool         // it is made in a copy of the bundle
 	pytest bool         // pytest is not among the packages
+	over   string       // see [reader.overConda]
 	lacks  string       // what the machine's interpreter does not have, where nobody asked for an environment
 }
 
@@ -88,7 +89,11 @@ func (e *Environments) plan(ctx context.Context, a worker.Attempt, w *want) (*pl
 			return nil, err
 		}
 	}
-	p.copied = w.setup != "" || len(r.own) > 0 && !w.found
+	if p.conda != "" {
+		p.over = r.overConda(p, a.Task.OfSuite())
+		p.pytest = p.tests && !slices.ContainsFunc(append(r.conda.lines(), r.lines...), mentionsPytest.MatchString)
+	}
+	p.copied = w.setup != "" || len(r.own) > 0 && !w.found && p.conda == ""
 	p.identify(a, r, filepath.Base(e.tools.conda()), e.cfg.Dir)
 	return p, nil
 }

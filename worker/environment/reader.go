@@ -29,11 +29,15 @@ type reader struct {
 	root *os.Root // the work directory
 	sum  hash.Hash
 	seen map[string]bool
+	cwd  string // where pip runs, as seen from the bundle
 
 	lines []string // packages from elsewhere, one each
 	pip   []string // all lines but those of the bundle's own packages, with whole paths
 	own   []string // packages that are made of files of the bundle
 	named []string // files and directories of the bundle that the lines name, besides those that are read
+
+	editable []string // those of own after -e
+	conda    condaText
 }
 
 func read(dir string) (*reader, error) {
@@ -120,11 +124,11 @@ func (r *reader) line(line, at string, constraint bool) error {
 			r.pip = append(r.pip, "--constraint "+inOption(from(at, value)))
 			return r.requirements(from(at, value), true)
 		case kind == "editable":
-			r.own = append(r.own, value)
+			r.own, r.editable = append(r.own, value), append(r.editable, value)
 			return nil
 		case kind == "find-links":
 			if !r.there(from(at, value)) {
-				at = "." // pip looks there, too
+				at = r.cwd // pip looks there, too
 			}
 			r.pip = append(r.pip, "--find-links "+inOption(from(at, value)))
 			return r.all(from(at, value))
@@ -143,7 +147,7 @@ func (r *reader) line(line, at string, constraint bool) error {
 	case !isLocal:
 	case archive.MatchString(l.path) && (l.absolute == "" || isFile(l.path)): // `pip freeze` also names those of other machines
 		r.lines, r.pip = append(r.lines, l.release()), append(r.pip, l.whole()+line[len(bare):])
-		return r.all(l.path)
+		return r.all(from(r.cwd, l.path))
 	default:
 		r.own = append(r.own, bare)
 		return nil

@@ -50,6 +50,27 @@ func (e *Environments) use(ctx context.Context, a worker.Attempt, p *plan, begin
 	}
 }
 
+// use gives an attempt the environment of the plan, with what is installed on top of that.
+func (p *plan) use(ctx context.Context, e *Environments, a worker.Attempt, begins func()) (*worker.Installed, error) {
+	base, err := e.use(ctx, a, p, begins)
+	if err != nil || p.over == "" || base.Python == "" {
+		return base, err
+	}
+	var in *worker.Installed
+	top, err := e.plan(ctx, a, &want{setup: p.over, base: base, python: base.Python, adds: true})
+	if err == nil {
+		in, err = e.use(ctx, a, top, begins)
+	}
+	if err != nil {
+		base.Release()
+		return nil, err
+	}
+	onTopOf(base, in)
+	release := in.Release
+	in.Name, in.Release = in.Name+" "+base.Name, func() { release(); base.Release() }
+	return in, nil
+}
+
 // beginning says what is about to be installed.
 func (p *plan) beginning() string {
 	what := "installing " + strings.Join(p.want.files, ", ")
