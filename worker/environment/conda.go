@@ -2,6 +2,7 @@ package environment
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"path"
 	"path/filepath"
@@ -36,7 +37,7 @@ func (r *reader) condaFile(name string) error {
 	r.note("conda", text)
 	r.conda.broken = yaml.Unmarshal(text, &r.conda) != nil // conda says what is wrong with it
 	r.cwd = path.Dir(name)
-	defer func() { r.cwd = "" }()
+	defer func(others []string) { r.cwd, r.pip = "", others }(r.pip) // conda gives these lines to pip
 	for _, entry := range r.conda.Dependencies {
 		more, _ := entry.(map[string]any)
 		forPip, _ := more["pip"].([]any)
@@ -70,7 +71,7 @@ func (c condaText) lines() (lines []string) {
 // hasConda reports whether the interpreter that a task would find has all that a file for conda lists. No machine has its
 // variables, or the other projects of the bundle.
 func (e *Environments) hasConda(ctx context.Context, p *plan, r *reader) bool {
-	if r.conda.broken || len(r.conda.Variables) > 0 || slices.ContainsFunc(r.ownOf(p.conda), isBelow) {
+	if r.conda.broken || len(r.conda.Variables) > 0 || slices.ContainsFunc(r.dirs, isBelow) {
 		return false
 	}
 	python, usable, err := e.interpreter(ctx, p.want)
@@ -81,34 +82,37 @@ func (e *Environments) hasConda(ctx context.Context, p *plan, r *reader) bool {
 	return err == nil && said.Lacks == ""
 }
 
-// ownOf are the directories of the bundle that a file for conda has pip install, as seen from the bundle.
-func (r *reader) ownOf(conda string) (dirs []string) {
-	for _, line := range r.own {
-		if l, _ := localOf(line); l.absolute == "" {
-			dirs = append(dirs, path.Join(path.Dir(conda), l.path))
-		}
+func isBelow(dir local) bool { return dir.path != "." }
+
+// planConda finds out what is installed beside the file for conda, and on top of its environment.
+func (p *plan) planConda(ctx context.Context, e *Environments, r *reader, projects []string, suite bool) (err error) {
+	if len(projects) > 0 {
+		p.python, _, err = e.interpreter(ctx, &want{}) // it only reads them
 	}
-	return dirs
+	if err != nil {
+		return unusable(err)
+	}
+	if !p.found {
+		_, err = e.examine(ctx, p, r, projects, false)
+	}
+	p.python, p.pytest = nil, p.tests && !slices.ContainsFunc(append(r.conda.lines(), r.lines...), mentionsPytest.MatchString)
+	if fromSources := suite && p.found && !slices.ContainsFunc(r.dirs, isBelow); p.setup == "" && !fromSources {
+		p.over = installLine(r.dirs)
+	}
+	return err
 }
 
-func isBelow(dir string) bool { return dir != "." }
-
-// overConda is the line that installs those directories again, for each bundle, on top of the environment: that has them as the
-// first bundle had. It is "" where there are none, and for a suite that nobody asked one for: it imports its project from the sources.
-func (r *reader) overConda(p *plan, suite bool) string {
-	dirs := r.ownOf(p.conda)
-	if p.setup != "" || len(dirs) == 0 || suite && p.found && !slices.ContainsFunc(dirs, isBelow) {
+// installLine has pip install directories of the bundle; "" for none.
+func installLine(dirs []local) string {
+	if len(dirs) == 0 {
 		return ""
 	}
 	line := "pip install"
-	if dir := path.Dir(p.conda); dir != "." {
-		line = "cd " + quote("./"+dir) + " && " + line
-	}
-	for _, own := range r.own {
-		if slices.Contains(r.editable, own) {
+	for _, dir := range dirs {
+		if dir.editable {
 			line += " -e"
 		}
-		line += " " + quote(own)
+		line += " " + quote(strings.TrimSpace(strings.TrimSuffix("./"+dir.path, "/.")+dir.extras+" "+dir.marker))
 	}
 	return line
 }
@@ -129,8 +133,29 @@ func (m *maker) withConda(ctx context.Context) error {
 	maps.DeleteFunc(m.activation, func(name, value string) bool {
 		return before == nil || before[name] == value || !activates(name) || ofActivating.MatchString(name)
 	})
+	return m.besideConda(ctx)
+}
+
+// besideConda installs what the other files name, and pytest for tests.
+func (m *maker) besideConda(ctx context.Context) error {
+	if asked := m.want.python; asked != "" {
+		has, err := m.e.asked.which(ctx, m.python3())
+		if err != nil || has.Version != asked && !strings.HasPrefix(has.Version, asked+".") {
+			return unusable(fmt.Errorf("%s brings its own Python, which is not %s: name the version in that file, or leave out --python", m.plan.conda, asked))
+		}
+	}
+	pip := []string{m.python3(), "-m", "pip", "install"}
+	for _, lines := range byHash(m.lines) {
+		args, err := m.requirements(lines)
+		if err == nil && len(args) > 0 {
+			err = m.run(ctx, m.at, nil, slices.Concat(pip, args)...)
+		}
+		if err != nil {
+			return err
+		}
+	}
 	if m.tests && m.run(ctx, m.dir, nil, m.python3(), "-c", asksPytest) != nil {
-		return m.run(ctx, m.dir, nil, m.python3(), "-m", "pip", "install", "pytest")
+		return m.run(ctx, m.dir, nil, append(pip, "pytest")...)
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/internal/must"
 	"github.com/labmesh/labmesh/worker"
 )
@@ -63,7 +64,8 @@ func TestCondaIsLeftAloneWhereTheMachineHasAll(t *testing.T) {
 		"[pytest]\nvariables: {SLOW: 1}": true,
 	} {
 		m := newMachine(t, "", "micromamba", micromamba)
-		in := must.Get(m.all.Install(t.Context(), m.attempt(runs("python3", nil), "environment.yml", "channels: [conda-forge]\ndependencies: "+list), func() {}))(t)
+		a := m.attempt(runs("python3", nil), "environment.yml", "channels: [conda-forge]\ndependencies: "+list, "lib/setup.py", "")
+		in := must.Get(m.all.Install(t.Context(), a, func() {}))(t)
 		if (in != nil) != made {
 			t.Errorf("%s: %+v", list, in)
 		}
@@ -110,14 +112,16 @@ func TestWhatPipReadsBesideCondaNamesTheEnvironment(t *testing.T) {
 	}
 }
 
-// withPip is micromamba whose environments have a script, and a pip that installs the file lib/mine.py if it is asked for -e ../lib.
+// withPip is micromamba whose environments have a script, and a pip that installs the file lib/mine.py if it is asked for -e ./lib.
+// It keeps a list of packages as the file asked.
 const withPip = `#!/bin/sh
 echo "$*" >>"$UV_TEST_LOG"
 [ "$1" = run ] && { shift 3; exec "$@"; }
 ` + python + ` -m venv --without-pip "$4" && cd "$4"/lib/python*/site-packages && mkdir __pycache__ && touch "$4/bin/pip"
 echo 'import os, shutil, sys, sysconfig
 site = sysconfig.get_path("purelib")
-if sys.argv[1:] == ["install", "-e", "../lib"]: shutil.copy("../lib/mine.py", site); os.mkdir(site + "/mine-1.dist-info")' >pip.py
+if sys.argv[1:] == ["install", "-e", "./lib"]: shutil.copy("lib/mine.py", site); os.mkdir(site + "/mine-1.dist-info")
+if "-r" in sys.argv: shutil.copy(sys.argv[-1], sys.prefix + "/asked")' >pip.py
 echo 'print("of the first bundle")' >mine.py
 printf '#!%s\nimport mine\n' "$4/bin/python" >"$4/bin/tool" && chmod +x "$4/bin/tool"
 `
@@ -161,6 +165,31 @@ func TestTestsGetNoEnvironmentOfCondaThatWasMadeWithoutPytest(t *testing.T) {
 		plain.Release()
 		if tested.Release(); (plain.Name == tested.Name) != shared {
 			t.Errorf("%s: %s and %s", list, plain.Name, tested.Name)
+		}
+	}
+}
+
+// TestNothingThatIsNamedBesideCondaIsPassedOver: a test that needs it would skip itself.
+func TestNothingThatIsNamedBesideCondaIsPassedOver(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, "", "micromamba", withPip, "uv", uv)
+	install := func(asked *labmesh.Environment) (*worker.Installed, error) {
+		return m.all.Install(t.Context(), m.attempt(runs("x", asked), "e.yml", "dependencies: [{pip: [of-conda]}]", "f.yml", "", "uv.lock", "", "dev.txt", "a==1",
+			"b/pyproject.toml", "[project]\ndependencies = ['b']", "c/pyproject.toml", "[project]\ndependencies = ['c']"), func() {})
+	}
+	in := must.Get(install(asks("dev.txt", "e.yml", "b/pyproject.toml", "c/pyproject.toml")))(t)
+	in.Release()
+	if asked, err := os.ReadFile(filepath.Join(in.Bin, "..", "asked")); string(asked) != "a==1\nb\nc\n" {
+		t.Errorf("pip was asked for %q: %v", asked, err)
+	}
+	must.Get(install(&labmesh.Environment{Files: []string{"e.yml"}, Python: "3"}))(t).Release()
+	for said, asked := range map[string]*labmesh.Environment{
+		"e.yml and f.yml each make":   asks("e.yml", "f.yml"),
+		"e.yml and uv.lock each make": asks("e.yml", "uv.lock"),
+		"which is not 2.7":            {Files: []string{"e.yml"}, Python: "2.7"},
+	} {
+		if _, err := install(asked); err == nil || !strings.Contains(err.Error(), said) {
+			t.Errorf("%+v: %v", asked, err)
 		}
 	}
 }

@@ -22,6 +22,7 @@ type local struct {
 	extras   string // in their brackets
 	marker   string // with its semicolon
 	absolute string // the line, where it means the same in any directory
+	editable bool
 }
 
 // localOf reads a line without its options; false for a package from elsewhere.

@@ -35,7 +35,7 @@ type plan struct {
 	direct []string     // the packages that they name
 	copied bool         // it is made in a copy of the bundle
 	pytest bool         // pytest is not among the packages
-	over   string       // see [reader.overConda]
+	over   string       // a line that installs the directories of each bundle on top of conda, which has those of the first
 	lacks  string       // what the machine's interpreter does not have, where nobody asked for an environment
 }
 
@@ -49,27 +49,9 @@ func (e *Environments) plan(ctx context.Context, a worker.Attempt, w *want) (*pl
 		return nil, err
 	}
 	defer r.close()
-	project := "" // the pyproject.toml that lists the packages
-	for _, name := range w.files {
-		switch base := path.Base(name); {
-		case base == uvLock:
-			p.lock = name
-			if p.sync, err = r.lockFile(name, w); w.found {
-				project = pyproject // which tells whether the machine has them
-			}
-		case strings.HasSuffix(base, ".yml"), strings.HasSuffix(base, ".yaml"):
-			p.conda = name
-			err = r.condaFile(name)
-		case strings.HasSuffix(base, ".toml"):
-			project = name
-			_, err = r.text(name)
-		default:
-			p.files = append(p.files, name)
-			err = r.requirements(name, false)
-		}
-		if err != nil {
-			return nil, unusable(err)
-		}
+	projects, err := p.read(r)
+	if err != nil {
+		return nil, unusable(err)
 	}
 	if p.lock != "" && e.tools.find("uv") == "" {
 		return nil, unusable(fmt.Errorf("%s is for uv, which is not on this machine: install it, or name %s", p.lock, pyproject))
@@ -85,42 +67,61 @@ func (e *Environments) plan(ctx context.Context, a worker.Attempt, w *want) (*pl
 		if p.python, usable, err = e.interpreter(ctx, w); err != nil {
 			return nil, unusable(err)
 		}
-		if done, err := e.examine(ctx, p, r, project, usable); done || err != nil {
+		if done, err := e.examine(ctx, p, r, projects, usable); done || err != nil {
 			return nil, err
 		}
 	}
 	if p.conda != "" {
-		p.over = r.overConda(p, a.Task.OfSuite())
-		p.pytest = p.tests && !slices.ContainsFunc(append(r.conda.lines(), r.lines...), mentionsPytest.MatchString)
+		if err := p.planConda(ctx, e, r, projects, a.Task.OfSuite()); err != nil {
+			return nil, err
+		}
 	}
 	p.copied = w.setup != "" || len(r.own) > 0 && !w.found && p.conda == ""
 	p.identify(a, r, filepath.Base(e.tools.conda()), e.cfg.Dir)
 	return p, nil
 }
 
+// read reads the files, and returns each pyproject.toml that lists packages.
+func (p *plan) read(r *reader) (projects []string, err error) {
+	for _, name := range p.want.files {
+		base := path.Base(name)
+		conda := strings.HasSuffix(base, ".yml") || strings.HasSuffix(base, ".yaml")
+		switch whole := p.lock + p.conda; {
+		case (conda || base == uvLock) && whole != "" && whole != name:
+			err = fmt.Errorf("%s and %s each make a whole environment: name one of them", whole, name)
+		case base == uvLock:
+			p.lock = name
+			if p.sync, err = r.lockFile(name, p.want); p.found {
+				projects = []string{pyproject} // which tells whether the machine has them
+			}
+		case conda:
+			p.conda = name
+			err = r.condaFile(name)
+		case strings.HasSuffix(base, ".toml"):
+			projects = append(projects, name)
+			_, err = r.text(name)
+		default:
+			p.files = append(p.files, name)
+			err = r.requirements(name, false)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return projects, nil
+}
+
 // examine finds out which packages are to be installed, and whether the interpreter has them: then all is done, if
 // nobody asked for an environment.
-func (e *Environments) examine(ctx context.Context, p *plan, r *reader, project string, usable bool) (done bool, err error) {
-	q := question{Extras: p.extras(), Check: p.found}
+func (e *Environments) examine(ctx context.Context, p *plan, r *reader, projects []string, usable bool) (done bool, err error) {
 	if p.found || len(r.own) == 0 {
 		p.files, p.lines = nil, r.pip
 	}
-	if project != "" {
-		if err := r.askOf(&q, project); err != nil {
-			return false, unusable(err)
-		}
+	if p.found && len(projects) == 0 {
+		projects = []string{""}
 	}
-	if p.found { // the project's own packages are found in the work directory
-		q.Lines = r.lines
-		if err := r.askOfOwn(&q); err != nil {
-			return false, unusable(err)
-		}
-	}
-	if q.Projects != nil || q.Check {
-		said, err := e.asked.ask(ctx, p.python, q)
-		if err == nil && (p.lock == "" || !p.found) {
-			err = p.take(r, said)
-		}
+	for _, project := range projects { // one where nobody asked
+		said, err := p.ask(ctx, &e.asked, r, project)
 		if err != nil {
 			return false, unusable(err)
 		}
@@ -132,6 +133,25 @@ func (e *Environments) examine(ctx context.Context, p *plan, r *reader, project 
 	p.direct = r.lines
 	p.pytest = p.tests && !p.found && !mentionsPytest.MatchString(strings.Join(r.lines, "\n"))
 	return false, nil
+}
+
+// ask asks the interpreter what a pyproject.toml needs, if any, and where nobody asked for an environment what it lacks.
+func (p *plan) ask(ctx context.Context, asked *answers, r *reader, project string) (said answer, err error) {
+	q := question{Extras: p.extras(), Check: p.found}
+	if project != "" {
+		err = r.askOf(&q, project)
+	}
+	if err == nil && p.found { // the project's own packages are found in the work directory
+		q.Lines = r.lines
+		err = r.askOfOwn(&q)
+	}
+	if err == nil {
+		said, err = asked.ask(ctx, p.python, q)
+	}
+	if err == nil && (p.lock == "" || !p.found) {
+		err = p.take(r, said)
+	}
+	return said, err
 }
 
 // take has pip install what a pyproject.toml asks for. Its own directories are installed only where somebody has asked.
@@ -147,7 +167,7 @@ func (p *plan) take(r *reader, said answer) error {
 		case !path.IsAbs(at) && !r.there(at):
 			return fmt.Errorf("a package is to come from %s, which is not in the bundle: name a directory that holds both with --bundle", at)
 		default:
-			p.own, r.own = append(p.own, at), append(r.own, at)
+			p.own, r.own, r.dirs = append(p.own, at), append(r.own, at), append(r.dirs, local{path: at, editable: true})
 		}
 	}
 	return nil
@@ -173,7 +193,7 @@ func (p *plan) identify(a worker.Attempt, r *reader, conda, dir string) {
 		r.note("python", []byte(p.python.series()+" "+p.python.Platform))
 		here += p.python.program()
 	} else {
-		r.note("platform", []byte(platform()))
+		r.note("platform", []byte(platform()+p.want.python))
 	}
 	sum := r.sum.Sum(nil)
 	if p.base != nil {

@@ -36,8 +36,8 @@ type reader struct {
 	own   []string // packages that are made of files of the bundle
 	named []string // files and directories of the bundle that the lines name, besides those that are read
 
-	editable []string // those of own after -e
-	conda    condaText
+	dirs  []local // those of own that are there
+	conda condaText
 }
 
 func read(dir string) (*reader, error) {
@@ -124,7 +124,7 @@ func (r *reader) line(line, at string, constraint bool) error {
 			r.pip = append(r.pip, "--constraint "+inOption(from(at, value)))
 			return r.requirements(from(at, value), true)
 		case kind == "editable":
-			r.own, r.editable = append(r.own, value), append(r.editable, value)
+			r.takeOwn(value, true)
 			return nil
 		case kind == "find-links":
 			if !r.there(from(at, value)) {
@@ -149,11 +149,19 @@ func (r *reader) line(line, at string, constraint bool) error {
 		r.lines, r.pip = append(r.lines, l.release()), append(r.pip, l.whole()+line[len(bare):])
 		return r.all(from(r.cwd, l.path))
 	default:
-		r.own = append(r.own, bare)
+		r.takeOwn(bare, false)
 		return nil
 	}
 	r.lines, r.pip = append(r.lines, bare), append(r.pip, line)
 	return nil
+}
+
+func (r *reader) takeOwn(line string, editable bool) {
+	l, _ := localOf(line) // after -e any word is a path
+	l.path, l.editable = from(r.cwd, l.path), editable
+	if r.own = append(r.own, line); r.there(l.path) {
+		r.dirs = append(r.dirs, l)
+	}
 }
 
 // from is a path that a file in the directory at names.
