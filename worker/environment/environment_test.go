@@ -552,3 +552,18 @@ func TestWhatALineHasBuiltIsNewerThanItsSources(t *testing.T) {
 		}
 	}
 }
+
+func TestTheReasonOfAFailureMayStandBelowItsHeading(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, "")
+	for said, want := range map[string]string{
+		"ERROR: Exception:\nTraceback (most recent call last):\n  raise Unavailable(\npip._vendor.Unavailable: no setuptools": "1: pip._vendor.Unavailable: no setuptools",
+		"PackagesNotFoundError: These are not available:\n\n  - attrs\n\nCurrent channels:":                                   "These are not available: - attrs",
+	} {
+		spec := runs("x", &labmesh.Environment{Setup: "cat said; exit 1"})
+		spec.Bundle = fmt.Sprintf("%064d", len(said))
+		if _, err := m.all.Install(t.Context(), m.attempt(spec, "said", said), func() {}); err == nil || !strings.HasSuffix(err.Error(), want) {
+			t.Errorf("%v, want %s", err, want)
+		}
+	}
+}

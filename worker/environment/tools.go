@@ -188,8 +188,8 @@ type failure struct {
 }
 
 var (
-	obvious  = regexp.MustCompile(`Could not find a version that satisfies|subprocess-exited-with-error|did not run successfully|See above for output|lines of output\]`) // which pip says again, or tell nothing
-	telling  = regexp.MustCompile(`(?i)^\s*(error|fatal|npm err|\S*Error:|×|╰|❌|critical)`)
+	obvious  = regexp.MustCompile(`Could not find a version that satisfies|subprocess-exited-with-error|did not run successfully|See above for output|lines of output\]|^ERROR: Exception:$`) // which pip says again, or tell nothing
+	telling  = regexp.MustCompile(`(?i)^\s*(error|fatal|npm err|\S*Error:|×|╰|❌|critical)|^(?-i:([a-z_]\w*\.)+[A-Z]\w*): `)
 	noNet    = regexp.MustCompile(`(?i)name resolution|name or service not known|network is unreachable|no route to host|connection (refused|reset|timed out|aborted)|connect(ion)? ?(timeout|error)|NewConnectionError|read timed out|ProxyError|dns error|CondaHTTPError|ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ETIMEDOUT|getaddrinfo|could not resolve host`)
 	noSpace  = regexp.MustCompile(`(?i)no space left on device|disk quota exceeded|ENOSPC`)
 	pipFound = regexp.MustCompile(`\(from versions: [^)]*\d`)
@@ -197,8 +197,11 @@ var (
 
 func (f *failure) Error() string {
 	var lines []string
-	for _, line := range f.said {
+	for i, line := range f.said {
 		if telling.MatchString(line) && !obvious.MatchString(line) {
+			if strings.HasSuffix(line, ":") && i+1 < len(f.said) && !telling.MatchString(f.said[i+1]) {
+				line += " " + strings.TrimSpace(f.said[i+1])
+			}
 			lines = append(lines, strings.TrimPrefix(strings.TrimSpace(line), "ERROR: "))
 		}
 	}
