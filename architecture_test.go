@@ -123,7 +123,7 @@ var mayImport = map[string][]string{
 	"labmesh/where":                {"labmesh"},
 	"labmesh/worker":               {"labmesh", "labmesh/content/ages", "labmesh/output", "labmesh/internal/disk", "labmesh/internal/portable"},
 	"labmesh/worker/artifacts":     {"labmesh"},
-	"labmesh/worker/environment":   {"labmesh", "labmesh/internal/disk", "labmesh/output", "labmesh/process", "labmesh/saved", "labmesh/taskconfig", "labmesh/worker"},
+	"labmesh/worker/environment":   {"labmesh", "labmesh/content/ages", "labmesh/internal/disk", "labmesh/output", "labmesh/process", "labmesh/saved", "labmesh/taskconfig", "labmesh/worker"},
 	"labmesh/worker/mirror":        {"labmesh", "labmesh/worker", "labmesh/output", "labmesh/internal/disk"},
 	"labmesh/worker/workertest":    {"labmesh", "labmesh/worker"},
 }

@@ -74,7 +74,7 @@ func unpack(ctx context.Context, files Files, a Attempt) (o labmesh.Outcome, fai
 		err = files.Unpack(bounded, id, a.Work())
 	}
 	if err == nil && ages.Fits(a.Task.Spec.Env[labmesh.TimesVariable], id) {
-		err = a.Date(time.Now().Add(-clockTick))
+		err = a.Date()
 	}
 	if err == nil {
 		err = errors.Join(remask(a), a.Owner.handOver(a.Work()))
@@ -94,12 +94,9 @@ func unpack(ctx context.Context, files Files, a Attempt) (o labmesh.Outcome, fai
 	return labmesh.Outcome{Cause: filesCause(err), Error: fmt.Sprintf("bundle %.12s…: %v", id, err)}, true
 }
 
-// clockTick is how far the time of a new file may be behind the clock.
-const clockTick = 20 * time.Millisecond
-
-// Date gives the files of a fresh work directory times up to newest: in the order that they had at home, where the task tells it.
-func (a Attempt) Date(newest time.Time) error {
-	return ages.Set(a.Work(), a.Task.Spec.Bundle, a.Task.Spec.Env[labmesh.TimesVariable], newest)
+// Date gives the files of a fresh work directory one time, or the order of times that they had at home where the task tells it.
+func (a Attempt) Date() error {
+	return ages.Set(a.Work(), a.Task.Spec.Bundle, a.Task.Spec.Env[labmesh.TimesVariable])
 }
 
 // MarkSent notes that the work directory holds its bundle, and nothing else: what changes from now on is the attempt's work.

@@ -12,20 +12,11 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"fmt"
-	"io"
-	"io/fs"
-	"os"
 	"path"
 	"slices"
 	"strings"
 	"time"
 )
-
-// step is the time between two ranks in a copy. It is short, so that all files there are about as new as in a fresh clone.
-const step = time.Millisecond
-
-// rankMax bounds what is read: a bundle has no more files.
-const rankMax = 100_000
 
 // List has the times of the regular files of a bundle.
 type List struct {
@@ -45,19 +36,27 @@ func (l *List) Add(name string, written time.Time) {
 // Text is the list for [Set], in at most so many bytes: where that is too little, the oldest files get one time. It is "" where
 // nothing fits.
 func (l *List) Text(bundle string, most int) string {
-	distinct := slices.Compact(slices.Sorted(slices.Values(l.times)))
-	ranks := make([]int, len(l.times))
-	for i, at := range l.times {
-		place, _ := slices.BinarySearch(distinct, at)
-		ranks[i] = len(distinct) - 1 - place
-	}
-	for oldest := len(distinct); oldest > 0; oldest /= 2 {
+	ranks := ranksOf(l.times)
+	for oldest := len(ranks); oldest > 0; oldest /= 2 {
 		if text := prefix(bundle) + encode(ranks, oldest); len(text) <= most {
 			return text
 		}
 	}
 	return ""
 }
+
+func ranksOf(times []int64) []int {
+	distinct := slices.Compact(slices.Sorted(slices.Values(times)))
+	ranks := make([]int, len(times))
+	for i, at := range times {
+		place, _ := slices.BinarySearch(distinct, at)
+		ranks[i] = len(distinct) - 1 - place
+	}
+	return ranks
+}
+
+// Fits reports whether a text is the list of a bundle.
+func Fits(text, bundle string) bool { return strings.HasPrefix(text, prefix(bundle)) }
 
 func prefix(bundle string) string { return fmt.Sprintf("%.8s:", bundle) }
 
@@ -75,65 +74,20 @@ func encode(ranks []int, oldest int) string {
 	return base64.RawURLEncoding.EncodeToString(packed.Bytes())
 }
 
-// Fits reports whether a text is the list of a bundle.
-func Fits(text, bundle string) bool { return strings.HasPrefix(text, prefix(bundle)) }
+// filesMax bounds what is read: a bundle has no more files.
+const filesMax = 100_000
 
-// Set gives the files of a fresh copy of a bundle times in the order of a list, and none later than newest. Those of which the
-// text says nothing get that time.
-func Set(dir, bundle, text string, newest time.Time) error {
-	root, err := os.OpenRoot(dir)
-	if err != nil {
-		return err
-	}
-	defer root.Close()
-	if !Fits(text, bundle) {
-		text = ""
-	}
-	packed := base64.NewDecoder(base64.RawURLEncoding, strings.NewReader(strings.TrimPrefix(text, prefix(bundle))))
-	s := setter{list: bufio.NewReader(flate.NewReader(packed)), newest: newest}
-	return s.dir(root)
-}
-
-// setter walks a copy in the order of its bundle. It follows no link: the copy may belong to another user.
-type setter struct {
-	list   io.ByteReader
-	rank   int64
-	newest time.Time
-}
-
-func (s *setter) dir(root *os.Root) error {
-	entries, err := fs.ReadDir(root.FS(), ".")
-	if err != nil {
-		return err
-	}
-	for _, e := range entries {
-		switch {
-		case e.IsDir():
-			err = s.enter(root, e.Name())
-		case e.Type().IsRegular():
-			err = root.Chtimes(e.Name(), time.Time{}, s.next())
-		}
+// decode reads as many ranks as it can.
+func decode(text, bundle string) (ranks []int) {
+	text, fits := strings.CutPrefix(text, prefix(bundle))
+	list := bufio.NewReader(flate.NewReader(base64.NewDecoder(base64.RawURLEncoding, strings.NewReader(text))))
+	for rank := int64(0); fits && len(ranks) < filesMax; {
+		difference, err := binary.ReadVarint(list)
 		if err != nil {
-			return err
+			break
 		}
+		rank = min(max(rank+difference, 0), filesMax)
+		ranks = append(ranks, int(rank))
 	}
-	return nil
-}
-
-func (s *setter) enter(root *os.Root, name string) error {
-	below, err := root.OpenRoot(name)
-	if err != nil {
-		return err
-	}
-	defer below.Close()
-	return s.dir(below)
-}
-
-func (s *setter) next() time.Time {
-	difference, err := binary.ReadVarint(s.list)
-	if err != nil {
-		return s.newest
-	}
-	s.rank = min(max(s.rank+difference, 0), rankMax)
-	return s.newest.Add(-time.Duration(s.rank) * step)
+	return ranks
 }

@@ -41,8 +41,6 @@ type record struct {
 	Conda    bool             `json:"conda,omitempty"`
 	Marks    map[string]int64 `json:"marks"` // when directories were changed into which packages are installed
 	Lay      bool             `json:"lay,omitempty"`
-	// Began is a time before any of its files was made here.
-	Began time.Time `json:"began,omitzero"`
 	// Activation are the variables that conda sets for its programs.
 	Activation map[string]string `json:"activation,omitempty"`
 }

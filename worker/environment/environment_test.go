@@ -567,3 +567,15 @@ func TestTheReasonOfAFailureMayStandBelowItsHeading(t *testing.T) {
 		}
 	}
 }
+
+// TestSourcesStayNewBesideWhatALineHasLeft: else what another bundle has built elsewhere, as in a CARGO_TARGET_DIR, is up to date.
+func TestSourcesStayNewBesideWhatALineHasLeft(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, "")
+	a := m.attempt(runs("x", &labmesh.Environment{Setup: "sleep 0.3; touch left"}), "a.rs", "")
+	began := time.Now()
+	must.Get(m.all.Install(t.Context(), a, func() {}))(t).Release()
+	if at := must.Get(os.Stat(filepath.Join(a.Work(), "a.rs")))(t).ModTime(); at.Before(began) {
+		t.Errorf("it is from %v, and the task began at %v", at, began)
+	}
+}

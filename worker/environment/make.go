@@ -10,7 +10,6 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/labmesh/labmesh/worker"
 )
@@ -32,7 +31,7 @@ type maker struct {
 // change more than its directory, or build for this machine alone.
 func (e *Environments) make(ctx context.Context, a worker.Attempt, p *plan, dir string) (r *record, from string, err error) {
 	m := &maker{shell: e.shellOf(a), plan: p, dir: dir, at: a.Work()}
-	r = &record{Key: p.key, Conda: p.conda != "", Lay: p.setup != "", Began: time.Now()}
+	r = &record{Key: p.key, Conda: p.conda != "", Lay: p.setup != ""}
 	if p.setup == "" {
 		from, err = m.fetch(ctx)
 	}

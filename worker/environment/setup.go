@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/content/ages"
 	"github.com/labmesh/labmesh/worker"
 )
 
@@ -129,27 +130,20 @@ func (m *maker) give(ctx context.Context, name string) error {
 	return errors.Join(m.run(ctx, m.dir, nil, "cp", shared, name), os.Remove(filepath.Join(m.a.Dir, name)))
 }
 
-// lay puts what was left in the copy of a bundle into the work directory of an attempt. The files that were sent become older
-// than that: else make and the like would build it all again.
+// lay puts what was left in the copy of a bundle into the work directory of an attempt. It becomes newer than the files that were
+// sent: else make and the like would build it all again.
 func (e *Environments) lay(ctx context.Context, a worker.Attempt, in *worker.Installed) error {
-	dir := filepath.Join(e.cfg.Dir, in.Name)
-	script, sh := filepath.Join(dir, layName), e.shellOf(a)
+	script := filepath.Join(e.cfg.Dir, in.Name, layName)
 	if !isFile(script) {
 		return nil
 	}
-	r, _, err := readRecord(dir)
-	if err == nil {
-		err = a.Date(r.Began.Add(-time.Second)) // no other bundle has it: Go and Jest know files by their times
-	}
-	if err == nil {
-		err = a.MarkSent()
+	if err := errors.Join(a.Date(), a.MarkSent()); err != nil {
+		return err
 	}
 	put := "ln -s"
 	if a.Task.Spec.Kind == labmesh.Test {
 		put = "cp -PRp"
 	}
-	if err == nil {
-		err = sh.run(ctx, a.Work(), nil, "/bin/sh", script, a.Work(), put)
-	}
+	err := ages.Add(a.Work(), func() error { return e.shellOf(a).run(ctx, a.Work(), nil, "/bin/sh", script, a.Work(), put) })
 	return blame(&want{setup: "what it left"}, err)
 }
