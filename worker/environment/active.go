@@ -100,8 +100,11 @@ var startsPython = regexp.MustCompile(`^#!(/bin/sh\n'''exec' )?[^\n]*/bin/python
 
 // wrapScripts has the scripts of the environment below, such as pytest and torchrun, find what was installed on top of it.
 func (m *maker) wrapScripts(ctx context.Context) error {
-	const write = `python=$1 below=$2; shift 2; for name; do [ -e "$name" ] || { printf '#!/bin/sh\nexec %s %s/%s "$@"\n' "$python" "$below" "$name" >"$name" && chmod +x "./$name"; } || exit; done`
-	args := []string{"/bin/sh", "-c", write, "sh", quote(m.python3()), quote(m.base.Bin)}
+	const write = `form=$1 python=$2 below=$3; shift 3; for name; do
+		[ -e "$name" ] || { printf "$form" "$python" "$below'/$name'" "$below'/$name'" >"$name" && chmod +x "$name"; } || exit; done`
+	// It is a program of both sh and Python: people also run python $(which pytest).
+	const wrapper = `#!/bin/sh\n"""exec" %s %s "$@"\n"""\nimport runpy; runpy.run_path(%s, run_name="__main__")\n`
+	args := []string{"/bin/sh", "-c", write, "sh", wrapper, quote(m.python3()), quote(m.base.Bin)}
 	scripts, _ := os.ReadDir(m.base.Bin) // its interpreter has just run
 	for _, script := range scripts {
 		if plainName.MatchString(script.Name()) && startsPython.Match(start(filepath.Join(m.base.Bin, script.Name()))) {

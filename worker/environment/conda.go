@@ -97,7 +97,7 @@ func (p *plan) planConda(ctx context.Context, e *Environments, r *reader, projec
 	}
 	p.python, p.pytest = nil, p.tests && !slices.ContainsFunc(append(r.conda.lines(), r.lines...), mentionsPytest.MatchString)
 	if fromSources := suite && p.found && !slices.ContainsFunc(r.dirs, isBelow); p.setup == "" && !fromSources {
-		p.over = installLine(r.dirs)
+		p.over, p.spare = installLine(r.dirs), p.found && !slices.ContainsFunc(r.dirs, func(dir local) bool { return !dir.editable })
 	}
 	return err
 }

@@ -113,7 +113,7 @@ func TestWhatPipReadsBesideCondaNamesTheEnvironment(t *testing.T) {
 }
 
 // withPip is micromamba whose environments have a script, and a pip that installs the file lib/mine.py if it is asked for -e ./lib.
-// It keeps a list of packages as the file asked.
+// It keeps a list of packages as the file asked, and has no network for ./far.
 const withPip = `#!/bin/sh
 echo "$*" >>"$UV_TEST_LOG"
 [ "$1" = run ] && { shift 3; exec "$@"; }
@@ -121,7 +121,8 @@ echo "$*" >>"$UV_TEST_LOG"
 echo 'import os, shutil, sys, sysconfig
 site = sysconfig.get_path("purelib")
 if sys.argv[1:] == ["install", "-e", "./lib"]: shutil.copy("lib/mine.py", site); os.mkdir(site + "/mine-1.dist-info")
-if "-r" in sys.argv: shutil.copy(sys.argv[-1], sys.prefix + "/asked")' >pip.py
+if "-r" in sys.argv: shutil.copy(sys.argv[-1], sys.prefix + "/asked")
+if "./far" in sys.argv: sys.exit("Network is unreachable")' >pip.py
 echo 'print("of the first bundle")' >mine.py
 printf '#!%s\nimport mine\n' "$4/bin/python" >"$4/bin/tool" && chmod +x "$4/bin/tool"
 `
@@ -135,7 +136,7 @@ func TestTheProjectsOfEachBundleLieOnTopOfConda(t *testing.T) {
 		spec.Bundle = strings.Repeat(version, 64)
 		a := m.attempt(spec, "envs/e.yml", "dependencies: [{pip: [-e ../lib]}]", "lib/mine.py", "print("+version+")")
 		in = must.Get(m.all.Install(t.Context(), a, func() {}))(t)
-		for _, line := range []string{"python -c 'import mine'", "tool"} {
+		for _, line := range []string{"python -c 'import mine'", "tool", `python "$(command -v tool)"`} {
 			cmd := exec.CommandContext(t.Context(), "/bin/sh", "-c", line)
 			cmd.Env = []string{"PATH=" + in.Bin}
 			if out, err := cmd.CombinedOutput(); string(out) != version+"\n" {
@@ -190,6 +191,21 @@ func TestNothingThatIsNamedBesideCondaIsPassedOver(t *testing.T) {
 	} {
 		if _, err := install(asked); err == nil || !strings.Contains(err.Error(), said) {
 			t.Errorf("%+v: %v", asked, err)
+		}
+	}
+}
+
+func TestWithoutANetworkATaskGoesOnInCondaWhereNothingIsStale(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, "", "micromamba", withPip)
+	for line, goesOn := range map[string]bool{"-e ./far": true, "./far": false} {
+		a := m.attempt(runs("python3", nil), "environment.yml", "dependencies: [{pip: ['"+line+"', -c /of/the/machine.txt]}]", "far/setup.py", "")
+		in := must.Get(m.all.Install(t.Context(), a, func() {}))(t)
+		if in != nil {
+			in.Release()
+		}
+		if (in != nil) != goesOn {
+			t.Errorf("%s: %+v", line, in)
 		}
 	}
 }

@@ -36,6 +36,7 @@ type plan struct {
 	copied bool         // it is made in a copy of the bundle
 	pytest bool         // pytest is not among the packages
 	over   string       // a line that installs the directories of each bundle on top of conda, which has those of the first
+	spare  bool         // nobody asked for that line, and without it no task finds the files of another bundle
 	lacks  string       // what the machine's interpreter does not have, where nobody asked for an environment
 }
 

@@ -117,7 +117,7 @@ func (r *reader) line(line, at string, constraint bool) error {
 			kind = options[m[1]]
 		}
 		switch {
-		case strings.Contains(value, "://"):
+		case strings.Contains(value, "://"), path.IsAbs(value) && (kind == "requirement" || kind == "constraint"): // pip reads it
 		case kind == "requirement":
 			return r.requirements(from(at, value), constraint)
 		case kind == "constraint":

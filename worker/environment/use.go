@@ -61,6 +61,10 @@ func (p *plan) use(ctx context.Context, e *Environments, a worker.Attempt, begin
 	if err == nil {
 		in, err = e.use(ctx, a, top, begins)
 	}
+	if r, ok := errors.AsType[*refusal](err); ok && p.spare && r.tool.offline() {
+		say(a, "going on with %s alone", p.conda)
+		return base, nil
+	}
 	if err != nil {
 		base.Release()
 		return nil, err
