@@ -38,7 +38,7 @@ var mayImport = map[string][]string{
 	"labmesh/consensus":            {"labmesh", "labmesh/internal/disk", "labmesh/state"},
 	"labmesh/consensus/disktest":   {},
 	"labmesh/content":              {"labmesh"},
-	"labmesh/content/ages":         {},
+	"labmesh/content/ages":         {"labmesh/content"},
 	"labmesh/content/pack":         {"labmesh", "labmesh/content", "labmesh/internal/disk", "labmesh/saved"},
 	"labmesh/content/store":        {"labmesh", "labmesh/content", "labmesh/content/pack", "labmesh/internal/disk"},
 	"labmesh/content/swarm":        {"labmesh", "labmesh/content", "labmesh/content/store"},

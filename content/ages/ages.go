@@ -16,6 +16,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/labmesh/labmesh/content"
 )
 
 // List has the times of the regular files of a bundle.
@@ -74,11 +76,9 @@ func encode(ranks []int, oldest int) string {
 	return base64.RawURLEncoding.EncodeToString(packed.Bytes())
 }
 
-// filesMax bounds what is read: a bundle has no more files.
-const filesMax = 100_000
-
-// decode reads as many ranks as it can.
+// decode reads as many ranks as it can, and as a bundle may have files.
 func decode(text, bundle string) (ranks []int) {
+	filesMax := content.Bundle().Files
 	text, fits := strings.CutPrefix(text, prefix(bundle))
 	list := bufio.NewReader(flate.NewReader(base64.NewDecoder(base64.RawURLEncoding, strings.NewReader(text))))
 	for rank := int64(0); fits && len(ranks) < filesMax; {
@@ -86,7 +86,7 @@ func decode(text, bundle string) (ranks []int) {
 		if err != nil {
 			break
 		}
-		rank = min(max(rank+difference, 0), filesMax)
+		rank = min(max(rank+difference, 0), int64(filesMax))
 		ranks = append(ranks, int(rank))
 	}
 	return ranks

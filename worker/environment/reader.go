@@ -29,7 +29,7 @@ type reader struct {
 	root *os.Root // the work directory
 	sum  hash.Hash
 	seen map[string]bool
-	cwd  string // where pip runs, as seen from the bundle
+	cwd  string // where conda runs pip, as seen from the bundle; "" outside of its file
 
 	lines []string // packages from elsewhere, one each
 	pip   []string // all lines but those of the bundle's own packages, with whole paths
@@ -117,7 +117,7 @@ func (r *reader) line(line, at string, constraint bool) error {
 			kind = options[m[1]]
 		}
 		switch {
-		case strings.Contains(value, "://"), path.IsAbs(value) && (kind == "requirement" || kind == "constraint"): // pip reads it
+		case strings.Contains(value, "://"), r.cwd != "" && path.IsAbs(value) && (kind == "requirement" || kind == "constraint"): // conda's pip reads it
 		case kind == "requirement":
 			return r.requirements(from(at, value), constraint)
 		case kind == "constraint":
