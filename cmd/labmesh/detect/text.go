@@ -76,3 +76,23 @@ func linesWith(text []byte, signs ...string) iter.Seq[string] {
 		}
 	}
 }
+
+// around is, for each place that has one of some signs, what is close before it in its line, and what begins there.
+func around(text []byte, signs ...string) iter.Seq2[[]byte, []byte] {
+	const reach = 200
+	return func(yield func(before, after []byte) bool) {
+		for _, sign := range signs {
+			for at := 0; ; at += len(sign) {
+				next := index(text[at:], sign)
+				if next < 0 {
+					break
+				}
+				at += next
+				before := text[max(at-reach, 0):at]
+				if !yield(before[bytes.LastIndexByte(before, '\n')+1:], text[at:min(at+reach, len(text))]) {
+					return
+				}
+			}
+		}
+	}
+}
