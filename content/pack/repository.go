@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -89,7 +90,7 @@ func (r *repoCopy) write(ctx context.Context) error {
 		names = append(names, "refs/heads")
 	}
 	refs := r.ask(ctx, "", append([]string{"for-each-ref", "--format=%(objectname) %(refname)"}, names...)...)
-	index := r.ask(ctx, "", "ls-files", "--stage", "-z")
+	index, marked := marksOf(r.ask(ctx, "", "ls-files", "--stage", "-v", "-z"))
 	r.err = cmp.Or(r.err, os.MkdirAll(filepath.Join(r.to, "refs", "heads"), 0o700), os.MkdirAll(filepath.Join(r.to, "objects", "pack"), 0o700))
 	r.put("HEAD", head+"\n")
 	r.put("packed-refs", refs)
@@ -106,10 +107,31 @@ func (r *repoCopy) write(ctx context.Context) error {
 	r.objects(ctx, common, tipsOf(commit, refs), contents)
 	r.from.env = []string{"GIT_DIR=" + r.to}
 	r.ask(ctx, index, "update-index", "-z", "--index-info")
+	for _, mark := range slices.Sorted(maps.Keys(marked)) {
+		r.ask(ctx, strings.Join(marked[mark], "\x00"), "update-index", "-z", mark, "--stdin")
+	}
 	if origin != "" {
 		r.ask(ctx, "", "config", "--file", filepath.Join(r.to, "config"), "--", "remote.origin.url", origin)
 	}
 	return r.err
+}
+
+// marksOf takes the letters of ls-files -v off its listing. Marked are the files that git is not to compare with the work tree, as
+// outside of a sparse checkout, by the flag of update-index that says so.
+func marksOf(listing string) (index string, marked map[string][]string) {
+	var plain strings.Builder
+	marked = map[string][]string{}
+	for entry := range strings.SplitAfterSeq(listing, "\x00") {
+		letter, rest, _ := strings.Cut(entry, " ")
+		_, name, _ := strings.Cut(strings.TrimSuffix(rest, "\x00"), "\t")
+		switch plain.WriteString(rest); letter {
+		case "S", "s":
+			marked["--skip-worktree"] = append(marked["--skip-worktree"], name)
+		case "h":
+			marked["--assume-unchanged"] = append(marked["--assume-unchanged"], name)
+		}
+	}
+	return plain.String(), marked
 }
 
 // objects makes the pack with the history behind some tips, and with the contents of files. Both are lists of objects.

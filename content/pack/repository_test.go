@@ -82,6 +82,21 @@ func TestAnOutlineIsMadeOfAnyKindOfClone(t *testing.T) {
 	}
 }
 
+func TestAnOutlinePassesOverTheFilesThatItsRepositoryDoes(t *testing.T) {
+	t.Parallel()
+	root := repository(t)
+	git(t, root, "commit", "-qam", "all")
+	git(t, root, "sparse-checkout", "set", "--sparse-index", "none")
+	git(t, root, "update-index", "--assume-unchanged", "a")
+	write(t, root, map[string]string{"a": "for this machine"})
+	to := copyOf(t, root, pack.Options{Outline: func(err error) { must.Do(t, err) }})
+	for _, line := range []string{"status --porcelain", "describe --dirty", "ls-files -v"} {
+		if got, want := git(t, to, strings.Fields(line)...), git(t, root, strings.Fields(line)...); got != want {
+			t.Errorf("git %s: %q, want %q", line, got, want)
+		}
+	}
+}
+
 func TestRulesKeepAnOutlineHere(t *testing.T) {
 	t.Parallel()
 	root, outline := repository(t), func(error) { t.Error("an outline was made") }
