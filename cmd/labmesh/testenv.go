@@ -63,6 +63,29 @@ var everywhere = regexp.MustCompile(`^(dumb|linux|vt100|vt220|(xterm|screen|tmux
 // pathHere is a place on this machine, as a debugger's in NODE_OPTIONS.
 var pathHere = regexp.MustCompile(`(^|[\s=:,"']|-[IL])/`)
 
+// withoutPaths reports whether a variable names a path of this machine outside of root, and has the settings in it that name none,
+// where each stands for itself. A go.work here has the modules here, not their copies.
+func withoutPaths(name, value, root string) (rest string, cut bool) {
+	outside := func(text string) bool {
+		if name != "GOWORK" {
+			text = strings.ReplaceAll(text, filepath.Clean(root)+"/", "")
+		}
+		return pathHere.MatchString(text)
+	}
+	joint := " "
+	switch {
+	case !outside(value):
+		return value, false
+	case strings.ContainsAny(value, `"'`):
+		return "", true
+	case strings.HasSuffix(name, "SAN_OPTIONS"):
+		value, joint = strings.NewReplacer(":", " ", ",", " ").Replace(value), ":"
+	case name != "GOFLAGS":
+		return "", true
+	}
+	return strings.Join(slices.DeleteFunc(strings.Fields(value), outside), joint), true
+}
+
 // goWritten is what `go env -w` has set a variable to, "" for nothing.
 func goWritten(a *app, name string) (value string) {
 	file := a.getenv("GOENV")
@@ -233,15 +256,19 @@ func asHere(a *app, f *testFlags, p *testPlan) error {
 		if value == "" || given(name) || name == "PYTHONHASHSEED" && value == "random" { // it is, and one for all interpreters
 			continue
 		}
-		switch {
+		switch rest, cut := withoutPaths(name, value, p.Root); {
 		case name == addedOptions:
 			options, err := splitWords(value)
 			if err != nil {
 				return usagef("%s: %w", name, err)
 			}
 			p.Args = slices.Concat(options, p.Args)
-		case pathHere.MatchString(value) && (!strings.HasPrefix(name, "CGO_") || pathHere.MatchString(strings.ReplaceAll(value, filepath.Clean(p.Root)+"/", ""))):
-			a.note("labmesh: %s=%s is set here and names a path of this machine: workers do not get it; --env %[1]s=… says what they get", name, printable(value))
+		case cut:
+			gets := "do not get it"
+			if rest != "" {
+				f.env, gets = append(slices.Clone(f.env), name+"="+rest), "get only "+printable(rest)
+			}
+			a.note("labmesh: %s=%s is set here and names a path of this machine: workers %s; --env %[1]s=… says what they get", name, printable(value), gets)
 			continue
 		default:
 			f.env = append(slices.Clone(f.env), passed)

@@ -49,6 +49,10 @@ func TestTheEnvironmentHereShapesTheSuite(t *testing.T) {
 		"a rare terminal":             {suiterun.Pytest, "TERM=xterm-kitty", nil, "--own", []string{"TERM=xterm-256color"}, ""},
 		"another terminal":            {suiterun.Pytest, "TERM=xterm", []string{"TERM=dumb"}, "--own", []string{"TERM=dumb"}, ""},
 		"a path of this machine":      {suiterun.Command, `NODE_OPTIONS=--require "/home/u/.vscode/loader.js"`, nil, "--own", nil, "--env NODE_OPTIONS=… says what they get"},
+		"a flag with such a path":     {suiterun.Go, "GOFLAGS=-race -modfile=/opt/go.mod -tags=big", nil, "--own", []string{"GOFLAGS=-race -tags=big"}, "workers get only -race -tags=big;"},
+		"an option with one":          {suiterun.Command, "UBSAN_OPTIONS=log_path=/tmp/u:halt_on_error=1", nil, "--own", []string{"UBSAN_OPTIONS=halt_on_error=1"}, "workers get only"},
+		"one in quotes":               {suiterun.Go, "GOFLAGS='-exec=env /opt/x'", nil, "--own", nil, "workers do not get it"},
+		"a whole one of the project":  {suiterun.Go, "GOFLAGS=-exec=/home/u/p/wrap", nil, "--own", []string{"GOFLAGS"}, "is set here, and counts"},
 		"one of the project":          {suiterun.Command, "NODE_OPTIONS=--import ./setup.mjs", nil, "--own", []string{"NODE_OPTIONS"}, "is set here, and counts"},
 	} {
 		var notes strings.Builder
@@ -58,7 +62,7 @@ func TestTheEnvironmentHereShapesTheSuite(t *testing.T) {
 			}
 			return "", false
 		})
-		f, p := &testFlags{}, testPlan{Suite: detect.Suite{Framework: c.framework, Args: []string{"--own"}}}
+		f, p := &testFlags{}, testPlan{Suite: detect.Suite{Framework: c.framework, Root: "/home/u/p", Args: []string{"--own"}}}
 		f.env = c.env
 		if err := asHere(a, f, &p); err != nil || strings.Join(p.Args, "|") != c.args || !slices.Equal(f.env, c.want) || !strings.Contains(notes.String(), c.notes) || c.notes == "" && notes.Len() > 0 {
 			t.Errorf("%s: %v, args %q, env %q, said %q", name, err, p.Args, f.env, notes.String())
