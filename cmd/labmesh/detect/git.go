@@ -30,10 +30,11 @@ var (
 	gitUnwanted = regexp.MustCompile(`^\s*(#|//|\*|assert not |self\.assertFalse)|tmp|[tT]emp`)
 )
 
-// asksGit reports whether a source seems to ask for the repository around it. One that makes its own must name the directory of the
-// project too. Code under test must ask which commit it is: if it asks more, it is likely a tool for the repositories of others.
+// asksGit reports whether a source seems to ask for the repository around it. Two kinds must name the directory of the
+// project for that: one that makes a repository of its own, and code under test that asks more than which commit it is, since that is
+// likely a tool for the repositories of others.
 func asksGit(text []byte, underTest bool) bool {
-	var asks, makes, here bool
+	var asks, tool, makes, here bool
 	for before, after := range around(text, "git", "Git", "GIT") {
 		command := gitCommand(before, after)
 		switch command {
@@ -44,9 +45,9 @@ func asksGit(text []byte, underTest bool) bool {
 		case "rev-parse", "describe", "log":
 			asks = true
 		default:
-			asks = asks || !underTest
+			asks, tool = asks || !underTest, true
 		}
-		if !here && !underTest && (command != "" || len(after) > len("git") && isQuote(after[len("git")])) {
+		if !here && (command != "" || len(after) > len("git") && isQuote(after[len("git")])) {
 			call, _, _ := bytes.Cut(after, []byte(")\n"))
 			here = gitHere.Match(call)
 		}
@@ -54,7 +55,7 @@ func asksGit(text []byte, underTest bool) bool {
 	for line := range linesWith(text, `.git"`, ".git'", "Repo(", "Repository(", "PlainOpen(", "DetectDotGit", "setuptools_scm", "git_pieces") {
 		asks = asks || gitSought.MatchString(line) && !gitUnwanted.MatchString(line)
 	}
-	return asks && (here || !makes)
+	return asks && !makes || here && (asks || tool)
 }
 
 func isQuote(b byte) bool { return b == '"' || b == '\'' }

@@ -41,7 +41,7 @@ func TestSourcesThatAskForTheirRepositoryAreKnown(t *testing.T) {
 			t.Errorf("%s: want %t", text, want)
 		}
 	}
-	if !asksGit([]byte(`run("git describe")`), true) || asksGit([]byte(`run("git diff")`), true) {
-		t.Error("code under test is to count only where it asks which commit it is")
+	if !asksGit([]byte(`run("git describe")`), true) || asksGit([]byte(`run("git diff")`), true) || !asksGit([]byte(`run("git diff", cwd=ROOT)`), true) {
+		t.Error("code under test is to count only where it asks which commit it is, or names the project")
 	}
 }

@@ -73,19 +73,25 @@ func importedIn(line string) (names []string) {
 	return names
 }
 
-// foreign are those that are not of the project, in small letters.
-func (m *modules) foreign() (names []string) {
+// follow takes in the loose files that others import, and hands each to visit.
+func (m *modules) follow(visit func(file string, text []byte)) {
 	for before := -1; before != len(m.loose); {
 		before = len(m.loose)
 		m.loose = slices.DeleteFunc(m.loose, func(file string) bool {
 			top, _, _ := strings.Cut(file, "/")
 			imported := m.named[top] || m.named[strings.TrimSuffix(path.Base(file), ".py")]
 			if imported {
-				m.read(file, head(filepath.Join(m.root, file)))
+				text := head(filepath.Join(m.root, file))
+				m.read(file, text)
+				visit(file, text)
 			}
 			return imported
 		})
 	}
+}
+
+// foreign are those that are not of the project, in small letters.
+func (m *modules) foreign() (names []string) {
 	for _, name := range slices.Sorted(maps.Keys(m.named)) {
 		if !m.own[name] && len(names) < modulesMax {
 			names = append(names, strings.ToLower(name))

@@ -29,3 +29,14 @@ func TestTheModulesOfOthersThatAProjectImportsAreFound(t *testing.T) {
 		}
 	}
 }
+
+func TestAModuleOutsideOfPackagesIsReadWhereATestImportsIt(t *testing.T) {
+	t.Parallel()
+	const check = "run(['git', 'ls-files'], cwd=ROOT)\nos.getenv('STRICT')\nif '/.' in path: pass\n"
+	for test, want := range map[string]bool{"from tools import check": true, "import check": true, "import os": false} {
+		p := Suite{Framework: suiterun.Pytest, Root: tree(t, map[string]string{"tools/check.py": check, "tests/test_a.py": test})}
+		if u := p.Uses(); (u.Git != "") != want || u.Visible != want || (len(u.Variables) > 0) != want {
+			t.Errorf("%s: %+v", test, u)
+		}
+	}
+}

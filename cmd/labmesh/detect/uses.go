@@ -88,6 +88,7 @@ func (p *Suite) Uses() Uses {
 			imports.loose = append(imports.loose, file)
 		}
 	}
+	imports.follow(func(file string, text []byte) { r.source(file, text, true) })
 	r.Modules = imports.foreign()
 	r.Programs, r.Starts = slices.Sorted(maps.Keys(imports.programs.all)), imports.programs.by
 	for _, script := range r.Paths {
