@@ -38,6 +38,7 @@ func TestTheEnvironmentHereShapesTheSuite(t *testing.T) {
 		"headers of this machine":     {suiterun.Go, "CGO_CFLAGS=-O2 -I/opt/include", nil, "--own", nil, "names a path of this machine"},
 		"checks of Python":            {suiterun.Unittest, "PYTHONDEVMODE=1", nil, "--own", []string{"PYTHONDEVMODE"}, "PYTHONDEVMODE=1 is set here"},
 		"a seed for each interpreter": {suiterun.Pytest, "PYTHONHASHSEED=random", nil, "--own", nil, ""},
+		"tests that CRAN skips":       {suiterun.Command, "NOT_CRAN=true", nil, "--own", []string{"NOT_CRAN"}, "NOT_CRAN=true is set here"},
 		"a build server":              {suiterun.Command, "CI=true", nil, "--own", []string{"CI"}, "CI=true is set here"},
 		"a zone":                      {suiterun.Go, "TZ=Asia/Tokyo", nil, "--own", []string{"TZ"}, "TZ=Asia/Tokyo is set here"},
 		"a number of threads":         {suiterun.Pytest, "OMP_NUM_THREADS=1", nil, "--own", []string{"OMP_NUM_THREADS"}, "OMP_NUM_THREADS=1 is set here"},

@@ -13,6 +13,7 @@ import (
 	"github.com/labmesh/labmesh/internal/must"
 	"github.com/labmesh/labmesh/suite"
 	suiterun "github.com/labmesh/labmesh/suite/run"
+	"github.com/labmesh/labmesh/worker/environment"
 )
 
 // runOf is a run of all tests in a directory, and what it says. The variables may name that as $ROOT.
@@ -186,6 +187,15 @@ func TestGoGetsPathsOfTheProjectAndNoToolsOfThisMachine(t *testing.T) {
 	notes.Reset()
 	if r.noteTools(&labmesh.Spec{}); strings.Join(r.f.env, " ") != "CGO_CFLAGS" || !strings.HasSuffix(notes.String(), "--env CC\n") || strings.Contains(notes.String(), "GOTOOL") {
 		t.Errorf("%q: %s", r.f.env, notes)
+	}
+}
+
+func TestOptionsOfToolsAreNamedWithoutTheirValues(t *testing.T) {
+	t.Parallel()
+	r, notes := runOf(t.TempDir(), suiterun.Command, map[string]string{"MAVEN_ARGS": "-Pslow -Dpassword=x", "CFLAGS": "-O2", "RUBYOPT": "-w"})
+	r.noteTools(&labmesh.Spec{Env: map[string]string{"RUBYOPT": "-w", environment.CondaVariable: `{"CFLAGS":"-O2"}`}})
+	if got := notes.String(); got != "labmesh: tests may end otherwise than here: MAVEN_ARGS is set here and was not sent: --env MAVEN_ARGS\n" {
+		t.Error(got)
 	}
 }
 

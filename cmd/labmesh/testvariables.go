@@ -26,7 +26,12 @@ func staysHere(a *app, task *labmesh.Spec, name string) bool {
 	if sent || a.getenv(name) == "" || ofMachine.MatchString(name) || slices.Contains(task.Secrets, name) {
 		return false
 	}
-	return !slices.Contains(runner.Environ([]string{name + "="}), name+"=") && !strings.Contains(task.Env[environment.CondaVariable], `"`+name+`":`)
+	return !slices.Contains(runner.Environ([]string{name + "="}), name+"=") && !byConda(task, name)
+}
+
+// byConda reports whether tasks get a variable with the active environment of conda.
+func byConda(task *labmesh.Spec, name string) bool {
+	return strings.Contains(task.Env[environment.CondaVariable], `"`+name+`":`)
 }
 
 // bringVariable says how tasks get such a variable. It never shows the value.
@@ -37,14 +42,18 @@ func bringVariable(name string) string {
 	return name + " is set here and was not sent: --env " + name
 }
 
-// noteTools names variables that choose a tool here and do not go along: a worker may lack that.
+// noteTools names variables that choose or set up a tool here and do not go along: a worker may lack that, or they may hold a password.
 func (r *testRun) noteTools(task *labmesh.Spec) {
-	names := []string{"LD_PRELOAD", "PYTHON_GIL"}
-	if r.p.Framework == suiterun.Go {
-		names = []string{"LD_PRELOAD", "GOOS", "GOTOOLCHAIN", "CC"}
+	names := "LD_PRELOAD PYTHON_GIL XLA_FLAGS"
+	switch r.p.Framework {
+	case suiterun.Go:
+		names = "LD_PRELOAD GOOS GOTOOLCHAIN CC"
+	case suiterun.Command:
+		names += " CFLAGS CXXFLAGS JAVA_TOOL_OPTIONS MAVEN_ARGS ROBOT_OPTIONS RUBYOPT PERL5OPT"
 	}
-	for _, name := range names {
-		if _, sent := task.Env[name]; !sent && !slices.Contains([]string{"", "auto", "local", "gcc", "cc", runtime.GOOS}, r.a.getenv(name)) {
+	for name := range strings.FieldsSeq(names) {
+		_, sent := task.Env[name]
+		if !sent && !byConda(task, name) && !slices.Contains([]string{"", "auto", "local", "gcc", "cc", runtime.GOOS}, r.a.getenv(name)) {
 			r.a.note("labmesh: tests may end otherwise than here: %s", bringVariable(name))
 		}
 	}
