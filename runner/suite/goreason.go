@@ -21,6 +21,9 @@ var (
 	// goColour is what Go 1.27 leaves of a colour that a test has printed, and goReset of its end.
 	goColour = regexp.MustCompile(`\x1b?\[\d\d?(;\d+)*m`)
 	goReset  = regexp.MustCompile(`[^\x1b]\[(0|39)m($|[^s\]])`)
+	// goEnviron is a list of variables, as testscript prints before each script, and scriptSkip the line at which a script skips itself.
+	goEnviron  = regexp.MustCompile(`(?m)(?:^ *(?:\S+\.go:\d+: )?[^\s=]+=.*\n){5,}`)
+	scriptSkip = regexp.MustCompile(`(?m)^ +> ((?:\[.*\] )?skip(?: .*)?)$`)
 )
 
 // goText is what a test has printed.
@@ -52,6 +55,20 @@ func (t *goText) message(s goSources, dir string, secrets map[string]string) str
 		return text
 	}
 	return junit.Reason(failure) + "\n\n" + text
+}
+
+// whySkipped is the message of a test that has skipped itself. It lacks lists of variables: the suite would take their paths for what
+// this machine misses, and try the test on all others.
+func (t *goText) whySkipped(s goSources, dir string, secrets map[string]string) string {
+	text := output.NewRedactor(secrets).String(t.String())
+	rest := strings.TrimSpace(goEnviron.ReplaceAllString(text, ""))
+	if m := scriptSkip.FindStringSubmatch(rest); m != nil {
+		return m[1] + "\n\n" + rest
+	}
+	if rest == strings.TrimSpace(text) {
+		return t.message(s, dir, secrets)
+	}
+	return s.reasonFirst(dir, rest)
 }
 
 // goSources are the lines of the files that were read, by their paths.

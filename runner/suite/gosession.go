@@ -181,8 +181,13 @@ func (s *goSession) end(t *goTest, top string, e goEvent) {
 	v := verdict{file: s.dirOf, name: e.Test, seconds: e.Elapsed, log: span(output.Stdout, t.from, s.c.log.at)}
 	v.verdict = map[string]labmesh.TestVerdict{"pass": labmesh.TestPassed, "fail": labmesh.TestFailed, "skip": labmesh.TestSkipped}[e.Action]
 	if k := t.texts[e.Test]; k != nil && e.Action != "pass" {
-		if v.message = strings.TrimSpace(k.String()); !t.panics {
-			v.message = k.message(s.c.sources, filepath.Join(s.c.a.Work(), filepath.FromSlash(s.dirOf)), s.c.a.Secrets)
+		switch dir := filepath.Join(s.c.a.Work(), filepath.FromSlash(s.dirOf)); {
+		case t.panics:
+			v.message = strings.TrimSpace(k.String())
+		case e.Action == "skip":
+			v.message = k.whySkipped(s.c.sources, dir, s.c.a.Secrets)
+		default:
+			v.message = k.message(s.c.sources, dir, s.c.a.Secrets)
 		}
 	}
 	if e.Action == "fail" && t.panics && e.Test == top {

@@ -160,3 +160,20 @@ func TestCompiledCodeSaysWhyItEndsAProgram(t *testing.T) {
 		}
 	}
 }
+
+func TestTheSkipOfAScriptHasItsLineAndNotItsVariables(t *testing.T) {
+	t.Parallel()
+	const variables = "    testscript.go:584: WORK=$WORK\n        PATH=/usr/bin\n        HOME=/no-home\n        devnull=/dev/null\n        /=/\n        exe=\n"
+	for said, want := range map[string]string{
+		"    cmd.go:377: \n" + variables + "        \n        > exec skip\n        > [!exec:docker] skip\n": "[!exec:docker] skip",
+		variables + "    a_test.go:9: too slow\n":                                                           "a_test.go:9: too slow",
+		"    a_test.go:9: no /data/a.csv\n        DATA=/data\n":                                             "a_test.go:9: no /data/a.csv",
+	} {
+		var printed goText
+		printed.take(goEvent{Output: said + "--- SKIP: TestA/b (0.00s)\n"})
+		got := printed.whySkipped(goSources{}, t.TempDir(), nil)
+		if !strings.HasPrefix(junit.Reason(got), want) || strings.Contains(got, "/no-home") || strings.Contains(got, "DATA") != strings.Contains(said, "DATA") {
+			t.Errorf("%q, want the reason %q", got, want)
+		}
+	}
+}
