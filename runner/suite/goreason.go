@@ -1,9 +1,11 @@
 package suite
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -18,6 +20,8 @@ var (
 	goLogged = regexp.MustCompile(`(?m)(?:\A|^ {4})([\pL\pN_.-]+\.go):(\d+):`)
 	goLogs   = regexp.MustCompile(`\.Logf?\(`)
 	goEnds   = regexp.MustCompile(`\b(t|tb|tt|f|T\(\))\.(Error|Fatal|Skip)f?\(|\b(?i:assert|require|expect|check)`)
+	// goSays has how a call says something, and the words that this begins with.
+	goSays = regexp.MustCompile(`\.(Log|Error|Fatal|Skip)f?\("([^"%\\]*)`)
 	// goColour is what Go 1.27 leaves of a colour that a test has printed, and goReset of its end.
 	goColour = regexp.MustCompile(`\x1b?\[\d\d?(;\d+)*m`)
 	goReset  = regexp.MustCompile(`[^\x1b]\[(0|39)m($|[^s\]])`)
@@ -71,17 +75,22 @@ func (t *goText) whySkipped(s goSources, dir string, secrets map[string]string) 
 	return s.reasonFirst(dir, rest)
 }
 
-// goSources are the lines of the files that were read, by their paths.
+// goSources are the lines of the files that were read, and how the logs of the tests in a directory begin, by their paths.
 type goSources map[string][]string
+
+// sourceAt is "" for what cannot be read.
+func sourceAt(path string) string {
+	if info, err := os.Lstat(path); err != nil || !info.Mode().IsRegular() || info.Size() > sourceBytesMax {
+		return ""
+	}
+	text, _ := os.ReadFile(path)
+	return string(text)
+}
 
 // line is "" where there is no such line.
 func (s goSources) line(path, number string) string {
 	if _, read := s[path]; !read {
-		s[path] = nil
-		if info, err := os.Lstat(path); err == nil && info.Mode().IsRegular() && info.Size() <= sourceBytesMax {
-			text, _ := os.ReadFile(path) // what cannot be read says nothing
-			s[path] = strings.Split(string(text), "\n")
-		}
+		s[path] = strings.Split(sourceAt(path), "\n")
 	}
 	if n, err := strconv.Atoi(number); err == nil && n >= 1 && n <= len(s[path]) {
 		return s[path][n-1]
@@ -89,13 +98,40 @@ func (s goSources) line(path, number string) string {
 	return ""
 }
 
+// onlyLogs reports whether the tests in dir begin a log as said does, and no failure. Of a helper Go names only the line that called it.
+func (s goSources) onlyLogs(dir, said string) bool {
+	const least = 4 // bytes by which a log is known
+	if _, read := s[dir]; !read {
+		var logs, ends []string
+		files, _ := fs.Glob(os.DirFS(dir), "*_test.go") // the pattern is valid
+		for _, file := range files {
+			for _, m := range goSays.FindAllStringSubmatch(sourceAt(filepath.Join(dir, file)), -1) {
+				switch words := strings.TrimSpace(m[2]); {
+				case len(words) < least:
+				case m[1] == "Log":
+					logs = append(logs, words)
+				default:
+					ends = append(ends, words)
+				}
+			}
+		}
+		s[dir] = slices.DeleteFunc(logs, func(log string) bool {
+			return slices.ContainsFunc(ends, func(end string) bool { return strings.HasPrefix(end, log) || strings.HasPrefix(log, end) })
+		})
+	}
+	said = strings.TrimSpace(said)
+	return slices.ContainsFunc(s[dir], func(log string) bool { return strings.HasPrefix(said, log) })
+}
+
 // reasonFirst has the output of a test that did not pass begin with why: the first line that a check has written, or else the last
 // that is not known to be a mere log, or else its last words. A test may have printed much before.
 func (s goSources) reasonFirst(dir, text string) string {
 	from, own, logged := -1, false, -1
-	for _, m := range goLogged.FindAllStringSubmatchIndex(text, -1) {
+	all := goLogged.FindAllStringSubmatchIndex(text, -1)
+	for _, m := range all {
 		source := s.line(filepath.Join(dir, text[m[2]:m[3]]), text[m[4]:m[5]])
-		if goLogs.MatchString(source) || source == "" && own { // a library logs, as when a server shuts down
+		byLibrary := source == "" && own // as when a server shuts down
+		if byLibrary || goLogs.MatchString(source) || len(all) > 1 && !goSays.MatchString(source) && s.onlyLogs(dir, text[m[1]:]) {
 			logged = m[0]
 			continue
 		}

@@ -15,11 +15,15 @@ import (
 func TestTheReasonOfAGoTestIsNoLineOfItsLog(t *testing.T) {
 	t.Parallel()
 	sources, dir := goSources{}, t.TempDir()
-	must.Do(t, os.WriteFile(filepath.Join(dir, "a_test.go"), []byte("t.Log(x)\nt.Errorf(x)\nhelp(t)\nrequire.True(t, x)\n"), 0o600))
+	must.Do(t, os.WriteFile(filepath.Join(dir, "a_test.go"), []byte("t.Log(x)\nt.Errorf(x)\nhelp(t)\nrequire.True(t, x)\ncheckRun(t)\n"), 0o600))
+	must.Do(t, os.WriteFile(filepath.Join(dir, "b_test.go"), []byte(`t.Logf("stdout: %s"); t.Log("status"); t.Fatalf("status of %s")`), 0o600))
 	for text, want := range map[string]string{
 		"a_test.go:1: up\n    a_test.go:2: first\n    a_test.go:2: second\n    a_test.go:1: down":     "a_test.go:2: first",
 		"noise\n    a_test.go:3: up\n    a_test.go:3: bad\n    logger.go:9: down":                     "a_test.go:3: bad",
 		"noise\n    a_test.go:4: \n        \tError Trace:\tx\n        \tError:      \tShould be true": "a_test.go:4: Should be true",
+		"a_test.go:5: stdout: x\n    a_test.go:5: bad":                                                "a_test.go:5: bad",
+		"a_test.go:3: bad\n    a_test.go:3: stdout: x":                                                "a_test.go:3: bad",
+		"a_test.go:5: status of x\n    a_test.go:5: next":                                             "a_test.go:5: status of x",
 		"noise\n    a_test.go:99: no such line":                                                       "a_test.go:99: no such line",
 		"a_test.go:1: up\n    a_test.go:1: said last":                                                 "a_test.go:1: said last",
 		"starting\ngot 1, want 2\n--- FAIL: TestA (0.00s)":                                            "got 1, want 2",
