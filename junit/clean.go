@@ -246,6 +246,8 @@ func (c *cleaner) inTag(r rune) bool {
 	case c.ended("<![CDATA["[1:]):
 		c.enter(inCDATA)
 		return true
+	case c.run == 2 && c.ended("?x"):
+		c.out = append(c.out, '_') // no declaration is left: the text is UTF-8 now, and the parser would refuse version 1.1
 	case c.run == 3 && c.ended("!--"):
 		c.enter(inComment)
 		return true

@@ -60,7 +60,6 @@ func Read(r io.Reader, f func(Result)) (err error) {
 	}
 	d := xml.NewDecoder(text)
 	d.Strict, d.Entity = false, xml.HTMLEntity
-	d.CharsetReader = func(_ string, in io.Reader) (io.Reader, error) { return in, nil } // the cleaner has seen to it
 	p := parser{emit: f}
 	for {
 		t, err := d.Token()
