@@ -22,9 +22,9 @@ var (
 	inGroup    = regexp.MustCompile(`(?m)\n +\| ([\w.]+(?:: .*)?)$`)
 	doctest    = regexp.MustCompile(`\nExpected(?: nothing\n|:\n((?: {4}.*\n|\n)+))Got(?: nothing\n|:\n((?: {4}.*\n)+))`)
 	stamp      = regexp.MustCompile(`^\d{4}/\d\d/\d\d \d\d:\d\d:\d\d\S* `) // of Go's log: it would tell equal faults apart
-	heading    = regexp.MustCompile(`^(--- (FAIL|SKIP): |in subtest .*:$|SKIPPED$|Multiple Failures \(\d+ failures\)$)`)
+	heading    = regexp.MustCompile(`^(--- (FAIL|SKIP): |in subtest .*:$|SKIPPED$|● Test suite failed to run$|Multiple Failures \(\d+ failures\)$)`)
 	googleSays = regexp.MustCompile(`\A(?:(\S+\.c\w*:\d+)|unknown file)\n((?s).+)`)
-	javaSays   = regexp.MustCompile(`\A(.+)\n((?:\w+\.)+[\w$]+Exception: (.+))`)
+	javaSays   = regexp.MustCompile(`\A(.+)\n((?:\w+\.)+(?:[\w$]+Exception|(?:No|OutOf|Unsatisfied)\w+Error): (.+))`)
 	catchSays  = regexp.MustCompile(`\A(?:.*\n)?FAILED:\n((?s).*?)\nat (\S+:\d+)`)
 	boostSays  = regexp.MustCompile(`\A(?:ASSERTION FAILURE:\n- file *: (.+)\n- line *: (\d+)\n- message: |UNCAUGHT EXCEPTION:\n(?:.*\n)*?EXCEPTION STACK TRACE: -+\n)(.+)`)
 	miniSays   = regexp.MustCompile(`\AFailure:\n.* \[(\S+:\d+)\]:\n((?s).+)`)

@@ -65,6 +65,8 @@ func TestAReasonHasTheValuesThatStandBelowIt(t *testing.T) {
 		{"RSpec", "\nexpected: 2\n     got: 1\n\n(compared using ==)", "expected: 2 got: 1"},
 		{"PHPUnit", "Failed asserting that two strings are identical.\n--- Expected\n+++ Actual\n@@ @@\n-'a'\n+'b'\n\nA.php:4", "Failed asserting that two strings are identical. -'a' +'b'"},
 		{"Hamcrest", "Expected: is <2>\n but: was <1>\njava.lang.AssertionError: \nExpected: is <2>", "Expected: is <2> but: was <1>"},
+		{"Java without a class", "a/B\njava.lang.NoClassDefFoundError: a/B\n\tat A.t(A.java:3)", "java.lang.NoClassDefFoundError: a/B"},
+		{"Jest without a file", "● Test suite failed to run\n\n    Cannot find module 'x'\n\n    at a.js:1", "Cannot find module 'x'"},
 		{"Java", "a.json\njava.nio.file.NoSuchFileException: a.json\n\tat A.t(A.java:3)", "java.nio.file.NoSuchFileException: a.json"},
 		{"GoogleTest, FAIL", "a.cc:5\nFailed\nnot yet", "a.cc:5: Failed not yet"},
 		{"GoogleTest, a throw", "unknown file\nC++ exception thrown in the test body.", "C++ exception thrown in the test body."},
