@@ -66,6 +66,8 @@ func Read(r io.Reader, f func(Result)) (err error) {
 		switch {
 		case errors.Is(err, io.EOF) && !p.junit:
 			return fmt.Errorf("%w: %s", ErrNotJUnit, p.what())
+		case errors.Is(err, io.EOF) && p.cases == 0 && p.foreign != "":
+			return fmt.Errorf("%w: it has <%s> in place of <testcase>", ErrNotJUnit, p.foreign)
 		case errors.Is(err, io.EOF) && p.counted != "" && !p.bad:
 			return fmt.Errorf("it counts %s of its tests as bad, and does not say which", p.counted)
 		case errors.Is(err, io.EOF) && p.mute != nil:
@@ -93,12 +95,13 @@ func Read(r io.Reader, f func(Result)) (err error) {
 
 // parser gathers test cases from the elements of a report.
 type parser struct {
-	emit  func(Result)
-	junit bool   // something of JUnit was seen
-	first string // the first element
-	tap   bool   // node-tap has written it
-	depth int
-	cases int
+	emit    func(Result)
+	junit   bool   // something of JUnit was seen
+	first   string // the first element
+	foreign string // an element in which another format has its tests
+	tap     bool   // node-tap has written it
+	depth   int
+	cases   int
 
 	tally
 	suites []around // the suites around, the innermost last
@@ -194,6 +197,8 @@ func (p *parser) start(t xml.StartElement) error {
 	case "failure", "error", "skipped":
 		p.bad = p.bad || name != "skipped"
 		p.judge(t)
+	case "test", "test-case", "testCase", "TestCase": // Check has the first within <testsuites>
+		p.foreign = name
 	case "flakyFailure", "flakyError", "rerunFailure", "rerunError":
 		p.bad = true
 	case "property":

@@ -65,6 +65,7 @@ E   boom
 		"Latin-1":                  {"<?xml version='1.0' encoding='ISO-8859-1'?><testsuite><testcase name=\"\xe4\"/></testsuite>", "||ä|passed|0|\n", ""},
 		"an encoding nobody knows": {"<?xml version='1.0' encoding='x-klingon'?><testsuite><testcase name=\"a\"/></testsuite>", "||a|passed|0|\n", ""},
 		"XML 1.1":                  {"<?xml version='1.1' encoding='UTF-8'?><testsuite><testcase name='a'><failure>&#x1b;&lt;?xml</failure></testcase></testsuite>", "||a|failed|0|\uFFFD<?xml\n", ""},
+		"Check":                    {`<testsuites><suite><test result="failure"><id>a</id></test></suite></testsuites>`, "", "it has <test> in place of <testcase>"},
 		"UTF-16":                   {"\xff\xfe" + wide(`<?xml version="1.0" encoding="UTF-16"?><testsuite><testcase name="ä"/></testsuite>`), "||ä|passed|0|\n", ""},
 		"truncated in a case":      {`<testsuite><testcase name="a"/><testcase name="b"><failure mess`, "||a|passed|0|\n", "cut off or damaged after"},
 		"truncated between cases":  {`<testsuites><testsuite><testcase name="a"/>`, "||a|passed|0|\n", "cut off or damaged after 1"},
