@@ -2,6 +2,7 @@ package junit
 
 import (
 	"fmt"
+	"path"
 	"regexp"
 	"strings"
 )
@@ -30,6 +31,8 @@ var (
 	miniSays   = regexp.MustCompile(`\AFailure:\n.* \[(\S+:\d+)\]:\n((?s).+)`)
 	rspecSays  = regexp.MustCompile(`\AGot \d+ failures?\b.*\n(?:.*\n)*? *[\d.]+\) Failure/Error:(?: .*\n|\n(?:.+\n)+)((?s).*?)(?:\n *# |\z)`)
 	rSays      = regexp.MustCompile(`\A(.*) \('(.+:\d+):\d+'\)\n.*\nDifferences:\n((?s).+)`)
+	elixirSays = regexp.MustCompile(`\A(.+)\n\d+\) .*\n {5}(\S+\.exs:\d+)\n(?: {5}.*\n)*? {5}(left: (?s).+)`)
+	juliaSays  = regexp.MustCompile(`\n(?:Test Failed|Error During Test) at (.+\.jl:\d+)\n((?: {2}.*\n?)+)`)
 	tapSays    = regexp.MustCompile(`\A---\n((?: +\w+:.*\n(?: +.*\n)*?)+?) +(?:at:|stack:|\.\.\.)`)
 	tapPlace   = regexp.MustCompile(`\nat:\n  fileName: (.+)\n  lineNumber: (\d+)`)
 	inNotebook = regexp.MustCompile(`\n-{20,}\n(\w+) +Traceback \(most recent call last\)\n`)
@@ -197,6 +200,12 @@ func ofOthers(text string) string {
 	}
 	if said := rSays.FindStringSubmatch(text); said != nil {
 		return joined(said[2]+":", said[1], inLine(said[3]))
+	}
+	if said := elixirSays.FindStringSubmatch(text); said != nil {
+		return joined(said[2]+":", said[1], inLine(said[3]))
+	}
+	if said := juliaSays.FindStringSubmatch("\n" + text); said != nil {
+		return joined(path.Base(said[1])+":", inLine(said[2])) // the whole path is that of a copy
 	}
 	if said := tapSays.FindStringSubmatch(text); said != nil {
 		return inLine(said[1])

@@ -18,7 +18,7 @@ var (
 	legend   = regexp.MustCompile(`^([-+] (Expected|Received|actual|expected)( [-+] \w+)?|(---|\+\+\+) \S+|@@ .*@@.*|diff .*|-+)$`) // of a diff
 
 	// frame begins a stack, or says the same again.
-	frame = regexp.MustCompile(`^(at \S|❯ |\./\S+:\d+|\S+\.rb:\d+:in |goroutine \d+ |stack( backtrace| traceback)?:$|\[ ?FAILED ?\] |note: run with |go could not list |Failure/Error: |(\w+\.)+\w+(Error|Exception)(:|$))`)
+	frame = regexp.MustCompile(`^(at \S|❯ |\./\S+:\d+|\S+\.rb:\d+:in |goroutine \d+ |[Ss]tack( backtrace| traceback|trace)?:$|\[ ?FAILED ?\] |note: run with |go could not list |Failure/Error: |(\w+\.)+\w+(Error|Exception)(:|$))`)
 )
 
 // withValues is the first line of a text, with what was compared where that stands below it.
