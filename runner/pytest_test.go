@@ -270,6 +270,21 @@ class T(unittest.TestCase):
 	}
 }
 
+// TestARuntimeKeepsTheSignalsThatItTookAtItsImport: a JVM lives on SIGSEGV, and dies of a handler that is put before its own.
+func TestARuntimeKeepsTheSignalsThatItTookAtItsImport(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	files := map[string]string{
+		"vm.py":       "import ctypes\ndef take(): return ctypes.CDLL(None).signal(11, ctypes.c_void_p(1))\ntake()\n",
+		"conftest.py": "import vm\n",
+		"test_a.py":   "import unittest, vm\nclass T(unittest.TestCase):\n    def test_a(self): self.assertEqual(vm.take(), 1)\n",
+	}
+	for framework, args := range map[suite.Framework][]string{suite.Pytest: {"-p", "no:faulthandler"}, suite.Unittest: nil} {
+		c := runChunk(t, files, suite.Config{Framework: framework, Args: args, Cases: ids("test_a.py::T::test_a")})
+		c.want(t, "test_a.py::T::test_a", labmesh.TestPassed, "")
+	}
+}
+
 func TestPytestTimeoutOfOneTest(t *testing.T) {
 	t.Parallel()
 	needPytest(t)

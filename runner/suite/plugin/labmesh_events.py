@@ -343,10 +343,13 @@ def unwatch():
         pass
 
 
-def dump_on_crash(stack):
+def dump_on_crash(stack: int, first: bool = False) -> None:
+    """Has a crash write the stacks of all threads. It takes the signals for that only if it is the first: a JVM or Julia that an import
+    has started needs its own handler of SIGSEGV to come before."""
     try:
         import faulthandler
 
-        faulthandler.enable(file=stack)
+        if first or faulthandler.is_enabled():
+            faulthandler.enable(file=stack)
     except Exception:
         pass

@@ -199,6 +199,7 @@ def clean_up(result: Result) -> None:
 
 def main():
     plan = helpers.load_plan()
+    helpers.dump_on_crash(helpers.open_stack(plan), first=True)
     install(plan)
     keep_compiled(plan["compiled"])
     events = helpers.Events(plan["events"], watch_ports)
