@@ -111,6 +111,7 @@ func takeArgs(a *app, f *testFlags, p *testPlan) error {
 	keep, configured := []string{}, p.settings.MaxFail
 	f.maxFail = configured
 	dist, warnings, junit, processes := p.settings.Dist, p.settings.MaxWarnings, p.settings.JUnit, ""
+	forgets := slices.Contains(p.Args, "--cache-clear") // what failed last
 	for _, w := range pytestWords(p.Args) {
 		if err := w.check(); err != nil {
 			return err
@@ -144,6 +145,9 @@ func takeArgs(a *app, f *testFlags, p *testPlan) error {
 		case refused:
 			return usagef("%s: %s", w.name, o.why)
 		case ours:
+			if forgets && (w.name == "--lf" || w.name == "--last-failed") {
+				continue
+			}
 			if err := f.takeOption(w); err != nil {
 				return err
 			}

@@ -41,6 +41,7 @@ func TestArgumentsOfPytest(t *testing.T) {
 		"--snapshot-update":              {"--snapshot-update", func(f *testFlags) bool { return f.shards == "1" }},
 		"--ignore-glob=s?ow":             {"--ignore-glob=sub/s?ow", func(*testFlags) bool { return true }},
 		"--rootdir . --rootdir=..":       {"--rootdir=sub --rootdir=.", func(*testFlags) bool { return true }},
+		"--lf --cache-clear":             {"--cache-clear", func(f *testFlags) bool { return !f.choice.LastFailed }},
 		"--lf --lfnf=none":               {"", func(f *testFlags) bool { return f.choice.LastFailed && f.choice.OrNone }},
 		"--ff --new-first":               {"", func(f *testFlags) bool { return f.choice.FailedFirst && f.choice.NewFirst }},
 		"-k -x --own=1 word -Werror":     {"-k -x --own=1 word -Werror", func(f *testFlags) bool { return !f.failFast }},
