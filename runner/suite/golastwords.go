@@ -15,6 +15,8 @@ var (
 	goSilent = regexp.MustCompile(`^(FAIL(\t|$)|PASS$|--- |exit status \d+$|coverage: |\PL*$)`)
 	exitLine = regexp.MustCompile(`(?m)^exit status .*\S`)
 	goStack  = regexp.MustCompile(`(?m)^\S.*\n\t.+\.(go|s):\d+.*$`)
+	// ginkgoRefuses has the first sentence of what Ginkgo says of a suite that is wrongly built. It ends with a link.
+	ginkgoRefuses = regexp.MustCompile(`\n  (\S(?:.|\n  )*?)\.(?: .*)?\n(?:  .*\n|\n)*  Learn more at:\s+http://onsi\.`)
 )
 
 // died is the line in which the runtime or Go says that a program has died; "" where there is none.
@@ -35,6 +37,9 @@ func died(text string) string {
 
 // lastSaid is the last line of a program that says something, as that of log.Fatal does, or the one that announces it by a colon.
 func lastSaid(text string) string {
+	if m := ginkgoRefuses.FindStringSubmatch(goColour.ReplaceAllString(text, "")); m != nil {
+		return strings.ReplaceAll(m[1], "\n  ", " ")
+	}
 	text, _, _ = strings.Cut(text, "\nUsage of ")
 	var said, before string
 	for line := range strings.Lines(goStack.ReplaceAllString(text, "")) {

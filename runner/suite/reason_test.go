@@ -155,9 +155,10 @@ func TestCompiledCodeSaysWhyItEndsAProgram(t *testing.T) {
 		}
 	}
 	for printed, want := range map[string]string{
-		"free(): invalid pointer\nSIGABRT: abort\nPC=0x1\n" + much: "SIGABRT: free(): invalid pointer",
-		"SIGABRT: abort\nPC=0x1\n":                                 "SIGABRT: abort",
-		sanitizer + "==7==ABORTING\nexit status 1\n":               "SUMMARY: AddressSanitizer: SEGV a.c:6 in f",
+		"free(): invalid pointer\nSIGABRT: abort\nPC=0x1\n" + much:                                                                 "SIGABRT: free(): invalid pointer",
+		"Rerunning Suite\n  It is called\n  twice. Do not.\n\n  \x1b[1mLearn more at:\x1b[0m\n  http://onsi.github.io/ginkgo/#a\n": "it ended its program: It is called twice; go test ended with exit code 0",
+		"SIGABRT: abort\nPC=0x1\n":                   "SIGABRT: abort",
+		sanitizer + "==7==ABORTING\nexit status 1\n": "SUMMARY: AddressSanitizer: SEGV a.c:6 in f",
 	} {
 		if got := goEnding(process.Exit{}, nil, printed); got != want {
 			t.Errorf("in Go, %.60q: %q, want %q", printed, got, want)
