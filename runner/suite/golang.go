@@ -26,7 +26,7 @@ type goChunk struct {
 	*chunk
 	flags   goFlags
 	log     goLog
-	sources goSources
+	sources *goSources
 	alone   map[string]bool // tests that ran with others when their program died: the next run of each is by itself
 	unbegun map[string]bool // packages whose tests have bad verdicts, though none was seen to begin
 
@@ -38,7 +38,7 @@ type goChunk struct {
 }
 
 func newGoChunk(c *chunk) *goChunk {
-	return &goChunk{chunk: c, flags: splitArgs(c.conf.Args), log: goLog{out: c.a.Output, skip: c.a.Output.Size(output.Stdout)}, alone: map[string]bool{}, unbegun: map[string]bool{}, sources: goSources{}}
+	return &goChunk{chunk: c, flags: splitArgs(c.conf.Args), log: goLog{out: c.a.Output, skip: c.a.Output.Size(output.Stdout)}, alone: map[string]bool{}, unbegun: map[string]bool{}, sources: newGoSources()}
 }
 
 func (c *goChunk) run(ctx context.Context) (o labmesh.Outcome, err error) {

@@ -14,7 +14,7 @@ import (
 
 func TestTheReasonOfAGoTestIsNoLineOfItsLog(t *testing.T) {
 	t.Parallel()
-	sources, dir := goSources{}, t.TempDir()
+	sources, dir := newGoSources(), t.TempDir()
 	must.Do(t, os.WriteFile(filepath.Join(dir, "a_test.go"), []byte("t.Log(x)\nt.Errorf(x)\nhelp(t)\nrequire.True(t, x)\ncheckRun(t)\n"), 0o600))
 	must.Do(t, os.WriteFile(filepath.Join(dir, "b_test.go"), []byte(`t.Logf("stdout: %s"); t.Log("status"); t.Fatalf("status of %s")`), 0o600))
 	for text, want := range map[string]string{
@@ -46,7 +46,7 @@ func TestAReasonThatIsCutHasNoPartOfASecret(t *testing.T) {
 			noise, rest, _ := strings.Cut(text, "\n")
 			printed.take(goEvent{Output: noise + "\n"})
 			printed.take(goEvent{Output: rest, OutputType: kind})
-			if reason := junit.Reason(printed.message(goSources{}, t.TempDir(), secrets)); !strings.Contains(reason, "[secret ") || strings.Contains(reason, "Z") {
+			if reason := junit.Reason(printed.message(newGoSources(), t.TempDir(), secrets)); !strings.Contains(reason, "[secret ") || strings.Contains(reason, "Z") {
 				t.Errorf("the reason is %q", reason)
 			}
 		}
@@ -74,7 +74,7 @@ func TestANewerGoTellsTheReasonOfATest(t *testing.T) {
 		for _, e := range c.events {
 			printed.take(e)
 		}
-		if got := junit.Reason(printed.message(goSources{}, t.TempDir(), nil)); got != c.want {
+		if got := junit.Reason(printed.message(newGoSources(), t.TempDir(), nil)); got != c.want {
 			t.Errorf("%q, want %q", got, c.want)
 		}
 	}
@@ -176,7 +176,7 @@ func TestTheSkipOfAScriptHasItsLineAndNotItsVariables(t *testing.T) {
 	} {
 		var printed goText
 		printed.take(goEvent{Output: said + "--- SKIP: TestA/b (0.00s)\n"})
-		got := printed.whySkipped(goSources{}, t.TempDir(), nil)
+		got := printed.whySkipped(newGoSources(), t.TempDir(), nil)
 		if !strings.HasPrefix(junit.Reason(got), want) || strings.Contains(got, "/no-home") || strings.Contains(got, "DATA") != strings.Contains(said, "DATA") {
 			t.Errorf("%q, want the reason %q", got, want)
 		}

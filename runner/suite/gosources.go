@@ -1,0 +1,111 @@
+package suite
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/labmesh/labmesh/junit"
+)
+
+const sourceBytesMax = 4 << 20
+
+var (
+	// goLogs is a line that logs, and goEnds one that fails or skips a test.
+	goLogs = regexp.MustCompile(`\.Logf?\(`)
+	goEnds = regexp.MustCompile(`\b(t|tb|tt|f|T\(\))\.(Error|Fatal|Skip)f?\(|\b(?i:assert|require|expect|check)`)
+	// goSays is a call of either kind whose words are spelled out. It has the kind, and what the words begin with.
+	goSays = regexp.MustCompile(`\.(Log|Error|Fatal|Skip)f?\("([^"%\\]*)`)
+)
+
+// goSources tell by the source which line of a test's output is its reason. They read a file once.
+type goSources struct {
+	lines map[string][]string // by file
+	logs  map[string][]string // by directory, see logsIn
+}
+
+func newGoSources() *goSources {
+	return &goSources{lines: map[string][]string{}, logs: map[string][]string{}}
+}
+
+// reasonFirst has the output of a test that did not pass begin with why: the first line that a check has written, or else the last
+// that is not known to be a mere log, or else its last words. A test may have printed much before.
+func (s *goSources) reasonFirst(dir, text string) string {
+	from, own, logged := -1, false, -1
+	all := goLogged.FindAllStringSubmatchIndex(text, -1)
+	for _, m := range all {
+		source := s.line(filepath.Join(dir, text[m[2]:m[3]]), text[m[4]:m[5]])
+		byLibrary := source == "" && own // as when a server shuts down
+		if byLibrary || goLogs.MatchString(source) || len(all) > 1 && !goSays.MatchString(source) && s.onlyLogs(dir, text[m[1]:]) {
+			logged = m[0]
+			continue
+		}
+		if from, own = m[0], source != ""; goEnds.MatchString(source) {
+			break
+		}
+	}
+	if from < 0 && logged < 0 {
+		return lastWordsFirst(text)
+	}
+	if from < 0 {
+		from = logged
+	}
+	if from == 0 || !own && strings.Contains(text, "WARNING: DATA RACE") {
+		return text
+	}
+	return junit.Reason(text[from:]) + "\n\n" + text
+}
+
+// line is "" where there is no such line.
+func (s *goSources) line(path, number string) string {
+	if _, read := s.lines[path]; !read {
+		s.lines[path] = strings.Split(sourceAt(path), "\n")
+	}
+	if n, err := strconv.Atoi(number); err == nil && n >= 1 && n <= len(s.lines[path]) {
+		return s.lines[path][n-1]
+	}
+	return ""
+}
+
+// onlyLogs reports whether said begins as a log of the tests in dir. Of a helper Go names only the line that called it.
+func (s *goSources) onlyLogs(dir, said string) bool {
+	if _, read := s.logs[dir]; !read {
+		s.logs[dir] = logsIn(dir)
+	}
+	said = strings.TrimSpace(said)
+	return slices.ContainsFunc(s.logs[dir], func(log string) bool { return strings.HasPrefix(said, log) })
+}
+
+// logsIn are the words with which the tests in dir begin a log, and no failure.
+func logsIn(dir string) []string {
+	const least = 4 // bytes by which a log is known
+	var logs, ends []string
+	files, _ := fs.Glob(os.DirFS(dir), "*_test.go") // the pattern is valid
+	for _, file := range files {
+		for _, m := range goSays.FindAllStringSubmatch(sourceAt(filepath.Join(dir, file)), -1) {
+			switch words := strings.TrimSpace(m[2]); {
+			case len(words) < least:
+			case m[1] == "Log":
+				logs = append(logs, words)
+			default:
+				ends = append(ends, words)
+			}
+		}
+	}
+	return slices.DeleteFunc(logs, func(log string) bool {
+		return slices.ContainsFunc(ends, func(end string) bool { return strings.HasPrefix(end, log) || strings.HasPrefix(log, end) })
+	})
+}
+
+// sourceAt is "" for what cannot be read.
+func sourceAt(path string) string {
+	if info, err := os.Lstat(path); err != nil || !info.Mode().IsRegular() || info.Size() > sourceBytesMax {
+		return ""
+	}
+	text, _ := os.ReadFile(path)
+	return string(text)
+}
