@@ -162,6 +162,40 @@ func TestAnInterpreterEndsAsItDoesAlone(t *testing.T) {
 	}
 }
 
+// untouched are tests that pass alone, and use what the runner might have taken for itself.
+const untouched = `
+import cProfile, inspect, io, os, pdb, socket, sys, unittest
+from unittest import mock
+class A(unittest.TestCase):
+    def test_1_names(self):
+        self.assertFalse({"copy", "HERE"} & set(vars(sys.modules["__main__"])))
+    def test_2_profile(self):
+        cProfile.run("os = copy = leave = 3", os.devnull)
+        self.assertEqual(sys.modules["__main__"].leave, 3)
+    def test_3_debugger(self):
+        with open("script.py", "w") as f: f.write("x = 1")
+        with mock.patch.multiple(sys, argv="pdb -c c -c q script.py".split(), stdout=io.StringIO()): pdb.main()
+    def test_4_autospec(self):
+        for name in "bind", "connect", "connect_ex":
+            self.assertFalse(inspect.isfunction(getattr(socket.socket, name)))
+            with mock.patch.object(socket.socket, name, autospec=True) as method, socket.socket() as s:
+                getattr(s, name)(("host", 1))
+            method.assert_called_once_with(("host", 1))
+`
+
+// TestTestsHaveTheirOwnMainAndPlainSockets: pdb empties __main__, and a mock tells a method in C from one in Python.
+func TestTestsHaveTheirOwnMainAndPlainSockets(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	b := newBed(t)
+	for _, framework := range []suite.Framework{suite.Pytest, suite.Unittest} {
+		c := b.run(t, b.attempt(t, map[string]string{"test_a.py": untouched}, suite.Config{Framework: framework, Share: &suite.Share{Parts: 1}, Paths: ids("test_a.py")}))
+		if !c.outcome.OK || strings.Count(c.verdicts(), " passed\n") != 4 {
+			t.Errorf("%s:\n%s%+v", framework, c.verdicts(), c.outcome)
+		}
+	}
+}
+
 // TestTheRunnerCausesNoWarning, which a suite may take for an error.
 func TestTheRunnerCausesNoWarning(t *testing.T) {
 	t.Parallel()

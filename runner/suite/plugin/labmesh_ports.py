@@ -3,7 +3,8 @@ import errno
 import sys
 from _thread import get_ident
 from _weakref import ref
-from functools import wraps
+from functools import partial, update_wrapper, wraps
+from types import MethodType
 
 from labmesh_events import Events, unseen
 
@@ -12,6 +13,18 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 THIS_MACHINE = ("127.", "localhost", "::", "0.0.0.0")  # how its addresses begin
+
+
+class Method(partial):
+    """Stands for a method that is written in C. For a function in its place, the autospec of unittest.mock would expect self among the arguments."""
+
+    unseen()
+
+    def __get__(self, instance: object, _: object = None) -> object:
+        return self if instance is None else MethodType(self.func, instance)
+
+    def __reduce__(self) -> "tuple[object, ...]":
+        return getattr, (sys.modules["socket"].socket, self.func.__name__)
 
 
 def watch_ports(events: Events) -> bool:
@@ -68,6 +81,6 @@ def watch_ports(events: Events) -> bool:
 
     wrappers = {name: watched(getattr(sockets, name)) for name in ("connect", "connect_ex") if name not in vars(sockets)}
     for name, wrapper in dict(wrappers, bind=bind).items():
-        wrapper.__module__ = "socket"  # where pickle looks for it
-        setattr(sockets, name, wrapper)
+        wrapper.__module__ = "socket"
+        setattr(sockets, name, update_wrapper(Method(wrapper), wrapper))
     return True
