@@ -48,7 +48,7 @@ class Typed:
 
     def _give_way(self, config: "Config") -> None:
         """Paths that stand in for none give way to any that the arguments name."""
-        named = list(config.option.file_or_dir)
+        named = list(config.option.file_or_dir or ())  # at a --help pytest has stopped reading
         if not self.bare or not set(self.paths) <= set(named):
             return
         for path in self.paths:
