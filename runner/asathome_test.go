@@ -168,7 +168,9 @@ import cProfile, inspect, io, os, pdb, socket, sys, unittest
 from unittest import mock
 class A(unittest.TestCase):
     def test_1_names(self):
-        self.assertFalse({"copy", "HERE"} & set(vars(sys.modules["__main__"])))
+        main = sys.modules["__main__"]
+        self.assertFalse({"copy", "HERE"} & set(vars(main)))
+        self.assertEqual(main.__spec__ and main.__spec__.name, None if "pytest" in sys.modules else "unittest.__main__")
     def test_2_profile(self):
         cProfile.run("os = copy = leave = 3", os.devnull)
         self.assertEqual(sys.modules["__main__"].leave, 3)

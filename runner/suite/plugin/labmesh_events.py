@@ -278,20 +278,12 @@ def enter() -> None:
     """Goes to where the tests begin, and puts that first on the path, as python3 -m does. What was not sent is there, and empty."""
     share_cores(os.environ.pop("MESH_TEST_THREADS", ""))
     os.environ.pop("MESH_TEST_GIVE_WAY", None)  # it is for the worker
-    vacate_main()
     os.makedirs(start, exist_ok=True)
     os.chdir(start)
     os.environ["PWD"], os.environ["_"] = start, sys.executable  # as a shell has them
     sys.path[:0 if getattr(sys.flags, "safe_path", False) else 1] = [start]  # in place of the directory of this program
     if start != here:
         sys.path.append(unlisted(here))
-
-
-def vacate_main() -> None:
-    """Gives the tests a __main__ without the names of this program. cProfile.run, pickles and debuggers write there, and pdb empties it."""
-    ours = sys.modules["__main__"]
-    theirs = sys.modules["__main__"] = type(ours)("__main__")
-    vars(theirs).update((name, value) for name, value in vars(ours).items() if name.startswith("__") and name != "__doc__")
 
 
 def unlisted(directory: str) -> str:

@@ -663,6 +663,7 @@ def main():
     from labmesh_installed import install
     from labmesh_limits import limit_open_files
     from labmesh_listing import Listing
+    from labmesh_main import as_script
     from labmesh_paths import watch_paths
     from labmesh_ports import watch_ports
     from labmesh_restart import Restarts
@@ -675,6 +676,7 @@ def main():
     sys.path.remove(HERE)
     limit_open_files()
     helpers.enter()
+    as_script()
     give_way()
     install(plan)
     keep_compiled(plan["compiled"])

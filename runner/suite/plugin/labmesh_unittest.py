@@ -16,13 +16,13 @@ from labmesh_exit import leave, note_threads
 from labmesh_installed import install
 from labmesh_limits import limit_open_files
 from labmesh_listing import Listing
+from labmesh_main import as_unittest
 from labmesh_paths import watch_paths
 from labmesh_ports import watch_ports
 
 sys.path.remove(HERE)
-if __name__ == "__main__":  # a child that is spawned has the path of its parent
-    limit_open_files()
-    helpers.enter()
+limit_open_files()
+helpers.enter()
 
 import argparse
 import contextlib
@@ -199,6 +199,7 @@ def clean_up(result: Result) -> None:
 
 def main():
     plan = helpers.load_plan()
+    as_unittest()
     helpers.dump_on_crash(helpers.open_stack(plan), first=True)
     install(plan)
     keep_compiled(plan["compiled"])
@@ -271,5 +272,4 @@ def main():
     leave(events, code, bool(plan.get("collect")) or len(tests) < len(every))
 
 
-if __name__ == "__main__":  # children that are spawned import this file too
-    main()
+main()
