@@ -59,6 +59,8 @@ var (
 	notSetUp    = regexp.MustCompile(`is not defined|uninitialized constant`)
 )
 
+const loggedLate = "Cannot log after tests are done"
+
 // partialCommand says what helps where a command may have missed the files that its other runs had.
 func (p *page) partialCommand(faults []suite.Fault) {
 	if p.rep.Framework != suiterun.Command {
@@ -67,6 +69,10 @@ func (p *page) partialCommand(faults []suite.Fault) {
 	if at := slices.IndexFunc(faults, func(f suite.Fault) bool { return foundNone.MatchString(f.Reason) }); at >= 0 {
 		p.advise("the command found no tests in " + printable(faults[at].Cases[0].Case.File) + ". If its configuration or a filter leaves that file out, do not name it. " +
 			"A pattern such as /lib/ may match the data dir of the worker: begin it with <rootDir>")
+		return
+	}
+	if slices.ContainsFunc(faults, func(f suite.Fault) bool { return strings.HasPrefix(f.Reason, loggedLate) }) {
+		p.advise("Jest fails for a late log only where it runs tests in its own process, as with a few files. With --workerIdleMemoryLimit=4G it always starts workers")
 		return
 	}
 	if len(p.rep.Ran) < 2 {

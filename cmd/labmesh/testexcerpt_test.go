@@ -112,6 +112,7 @@ func TestACommandThatMissesItsOtherFilesHasAHint(t *testing.T) {
 		{"test/common.js", "two", labmesh.TestError, `Jest: "global" coverage threshold for lines (90%) not met: 40%`, 1, ""},
 		{"test/common.js", "one", labmesh.TestFailed, "coverage has no minimum", 2, ""},
 		{"test/common.js", "one", labmesh.TestError, "No tests found, exiting with code 1", 1, "found no tests in test/a.js"},
+		{"test/common.js", "one", labmesh.TestError, "Cannot log after tests are done. Did you forget", 1, "--workerIdleMemoryLimit"},
 	} {
 		p := page{a: &app{noColor: true}, rep: &suiterun.Report{Framework: suiterun.Command, Ran: make([]suiterun.Ran, c.ran)}}
 		p.rep.Results = []suite.Result{ended(c.empty, labmesh.TestSkipped, c.in, ""), ended("test/a.js::a", c.verdict, "two", c.message)}

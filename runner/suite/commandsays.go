@@ -25,9 +25,10 @@ func (c *commandRun) lastWords() string {
 func (c *commandRun) saidLast() string { return junit.LastWords + "\n" + c.lastWords() }
 
 // complaint is a line that says what is wrong, as Jest, interpreters and compilers write it. Those of Ruby, R, CMake and Maven go on
-// in the next. Or it says that coverage is too low, or that there are no tests.
-var complaint = regexp.MustCompile(`(?:Test suite failed to run|Error in .*\) :|.*(?:Error|Exception|\berror|\bERROR)(?: ?\[\w+\]|\])?:)\s+.+` +
-	`|\n(?:\w+::)+\w+:\n +.+|CMake Error at .*\):\s+.+|Parse error in .+|\S+:\[\d+,\d+\] .+(?:\n.* symbol: .+)?|.*coverage\b.*(?:below the expected minimum|threshold .*not met).*|No test(?:s| files) found.*`)
+// in the next, as do lines that end with a colon. Or it says that coverage is too low, that there are no tests, or why Jest fails though all have passed.
+var complaint = regexp.MustCompile(`(?:Test suite failed to run|Error in .*\) :|.*(?:Error|Exception|\berror|\bERROR)(?: ?\[\w+\]|\])?:)\s+(?:.*:\n\s*){0,2}.+` +
+	`|\n(?:\w+::)+\w+:\n +.+|CMake Error at .*\):\s+.+|Parse error in .+|\S+:\[\d+,\d+\] .+(?:\n.* symbol: .+)?|.*coverage\b.*(?:below the expected minimum|threshold .*not met).*|No test(?:s| files) found.*` +
+	`|Cannot log after tests are done.*|\d+ snapshot files? obsolete.*`)
 
 // quotesSource is a line in which RSpec or Bun shows what has raised an error.
 var quotesSource = regexp.MustCompile(`(?m)Failure/Error:.*|^ *\d+ \| .*`)
@@ -45,7 +46,8 @@ func firstComplaint(said string) string {
 	const most = 300
 	said = strings.Replace("\n"+said, "\nerror: Test failed\n", "\n", 1) // Deno ends so, whatever was wrong
 	found := cmp.Or(junit.Sanitized(said), complaint.FindString(quotesSource.ReplaceAllString(said, "")), complaint.FindString(said))
-	return clip(strings.Join(strings.Fields(strings.ReplaceAll(found, mavenMark, "")), " "), most)
+	found = strings.Join(strings.Fields(strings.ReplaceAll(found, mavenMark, "")), " ")
+	return clip(strings.TrimRight(found, ": "), most) // with a colon a reason would go on with what is put below it
 }
 
 // mentions are the last lines that the command printed of a test, for reports that keep the reason to themselves.

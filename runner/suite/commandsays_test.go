@@ -127,6 +127,10 @@ func TestAFileThatDoesNotLoadHasTheFirstComplaintAsItsReason(t *testing.T) {
 		"Parse error in \"a.feature\" (5:2): got 'x'\n":                                      "Parse error in \"a.feature\" (5:2): got 'x'",
 		"==7==ERROR: AddressSanitizer: SEGV on 0x1\nSUMMARY: AddressSanitizer: SEGV a.c:6\n": "SUMMARY: AddressSanitizer: SEGV a.c:6",
 		"Failure/Error: require 'a'\n\nBundler::GemNotFound:\n  no gem a\n":                  "Bundler::GemNotFound: no gem a",
+		"● Test suite failed to run\n\n  Configuration error:\n\n  No a.css as:\n  b.\n":     "Test suite failed to run Configuration error: No a.css as: b.",
+		"Error: a:\nb:\nc:\nd\n":                                     "Error: a: b: c",
+		"PASS a\n  ●  Cannot log after tests are done. Why?\n":       "Cannot log after tests are done. Why?",
+		"PASS a\n › 2 snapshot files obsolete from 2 test suites.\n": "2 snapshot files obsolete from 2 test suites.",
 		"no luck": "tool ended with exit code 1, but its report has no bad test case",
 	} {
 		if got := junit.Reason(reported(t, reporter{printed: printed})[0].Message); got != want {
