@@ -78,3 +78,51 @@ func TestHangsBeforeItsSubtests(t *testing.T) { t.Run("waits", (*testing.T).Para
 	got.want(t, ".::TestHangs", labmesh.TestTimeout, " [chan receive]:\nm.TestHangs.func2\n\ta_test.go:7\n\ngoroutine")
 	got.want(t, ".::TestHangsBeforeItsSubtests", labmesh.TestTimeout, "]:\nos/exec.(*Cmd).Run\n")
 }
+
+// besideOneThatEnded is a package in which TestA ends by one statement, and TestB then goes on with another. Go tells of the end of
+// TestA only when TestB is over.
+func besideOneThatEnded(a, b string) string {
+	return `package p
+import ("log"; "os"; "testing"; "time")
+var begun, over, _, _ = make(chan int, 1), make(chan int), log.Fatal, os.Exit
+func first(t *testing.T) { t.Parallel(); defer close(over); <-begun; ` + a + ` }
+func second(t *testing.T) { t.Parallel(); begun <- 0; <-over; time.Sleep(500 * time.Millisecond); ` + b + ` }
+func TestA(t *testing.T) { first(t) }
+func TestB(t *testing.T) { second(t) }
+func TestSubs(t *testing.T) { t.Run("a", first); t.Run("b", second) }
+`
+}
+
+func TestAParallelGoTestThatHasEndedIsNotTakenForTheOneThatGoesOn(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	const hangs, fails = "time.Sleep(time.Hour)", `t.Error("wrong")`
+	for name, c := range map[string]struct {
+		a, b, arg string
+		timeout   float64
+		first     labmesh.TestVerdict
+		second    labmesh.TestVerdict
+		says      string
+	}{
+		"a hang":                 {"", hangs, "-v", 4, labmesh.TestPassed, labmesh.TestTimeout, "of 4 s"},
+		"a hang after a failure": {fails, hangs, "-v", 4, labmesh.TestFailed, labmesh.TestTimeout, "of 4 s"},
+		"the timeout of Go":      {fails, hangs, "-timeout=4s", 0, labmesh.TestFailed, labmesh.TestTimeout, "test timed out after 4s"},
+		"an exit":                {"t.Skip()", `log.Fatal("no database")`, "-v", 0, labmesh.TestSkipped, labmesh.TestCrashed, "no database"},
+		"a goroutine":            {fails, `go panic("boom"); select {}`, "-v", 0, labmesh.TestFailed, labmesh.TestCrashed, "panic: boom"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			tree := map[string]string{"go.mod": "module m\n", "a_test.go": besideOneThatEnded(c.a, c.b)}
+			conf := suite.Config{Framework: suite.Go, Cases: ids(".::TestA .::TestB"), Args: []string{"-parallel=2", c.arg}, CaseTimeout: c.timeout}
+			got := runChunk(t, tree, conf)
+			got.want(t, ".::TestA", c.first, "")
+			got.want(t, ".::TestB", c.second, c.says)
+
+			conf.Cases = ids(".::TestSubs")
+			got = runChunk(t, tree, conf)
+			got.want(t, ".::TestSubs/a", c.first, "")
+			got.want(t, ".::TestSubs", c.second, c.says)
+			got.want(t, ".::TestSubs", c.second, ", in TestSubs/b\n")
+		})
+	}
+}

@@ -86,6 +86,27 @@ func TestAGoTestWaitsForItsTurnInPeace(t *testing.T) {
 	}
 }
 
+// TestAGoTestIsNotLateWhileGoKeepsItsEndBack. One that is alone has printed that line itself.
+func TestAGoTestIsNotLateWhileGoKeepsItsEndBack(t *testing.T) {
+	t.Parallel()
+	for _, alone := range []bool{false, true} {
+		ch, _ := quietIn(t, t.TempDir(), Config{Framework: Go, Cases: []string{".::A", ".::B"}, CaseTimeout: 60})
+		must.Do(t, ch.a.Share(ownDir))
+		s := newGoSession(newGoChunk(ch), ".", ch.conf.Cases)
+		s.events = ch.file("events")
+		s.event(goEvent{Action: "run", Test: "A"})
+		s.look(time.Unix(0, 0))
+		s.look(time.Unix(40, 0))
+		if !alone {
+			s.event(goEvent{Action: "run", Test: "B"})
+		}
+		s.event(goEvent{Action: "output", Test: "A", Output: "--- PASS: A (40.00s)\n"})
+		if s.look(time.Unix(61, 0)); s.tests["A"].told != alone {
+			t.Errorf("alone: %v, late: %v", alone, !alone)
+		}
+	}
+}
+
 // TestPackagesWithoutTestsAreBuiltInPeace, one after the other, however short the time of a test is.
 func TestPackagesWithoutTestsAreBuiltInPeace(t *testing.T) {
 	t.Parallel()

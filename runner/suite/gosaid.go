@@ -19,6 +19,7 @@ type goSaid struct {
 	left   bool                 // its program has ended with 0 amid a test, and go test tells that as the end of the test
 	fell   string               // the line that tells of a race before its tests, or a race or a crash after them
 	mute   goMute
+	last   goReported
 }
 
 const raceLine = "WARNING: DATA RACE\n"
@@ -72,7 +73,7 @@ func (s *goSaid) why() string {
 
 // all is everything that was printed.
 func (s *goSaid) all() string {
-	return s.text.String() + strings.Join(slices.Sorted(maps.Values(s.failed)), "")
+	return s.last.ofOthers() + s.text.String() + strings.Join(slices.Sorted(maps.Values(s.failed)), "")
 }
 
 // textOf is the text of one name, which may be new.

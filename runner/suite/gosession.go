@@ -48,7 +48,7 @@ type goSession struct {
 	over    bool // Go has said how the package ended
 
 	want  goWanted
-	tests map[string]*goTest
+	tests goTests
 	order []string // of tests
 	clean bool     // all tests ran to their end
 	panic bool     // a test is known to have ended the program
@@ -58,7 +58,7 @@ type goSession struct {
 
 func newGoSession(c *goChunk, dir string, cases []string) *goSession {
 	s := &goSession{c: c, dirOf: dir, said: goSaid{failed: map[string]string{}, builds: map[string]*keepEnds{}},
-		repeats: goRepeats{fine: map[string]bool{}, held: map[string]*goTimes{}}, want: map[string]string{}, tests: map[string]*goTest{}}
+		repeats: goRepeats{fine: map[string]bool{}, held: map[string]*goTimes{}}, want: map[string]string{}, tests: goTests{}}
 	for _, id := range cases {
 		_, name, _ := strings.Cut(id, "::")
 		if s.want[name] = id; c.ended[id] {
@@ -77,9 +77,12 @@ func (s *goSession) event(e goEvent) {
 	if e.Action == "fail" || e.Action == goTimeout || e.Action == "pass" && e.Test == "" {
 		s.c.log.flush() // what was printed may explain a verdict
 	}
-	if s.late != nil {
+	if s.late != nil && (!s.said.last.endsBy(e) || e.Test == s.late.test) { // a test that was over in time keeps its verdict
 		s.late.add(e.Output)
 		return
+	}
+	if e.Test != "" && e.Action != goTimeout {
+		s.said.last.take(e)
 	}
 	if e.Action == "build-output" {
 		textOf(s.said.builds, e.ImportPath).add(e.Output)
@@ -169,6 +172,9 @@ func (s *goSession) ofTest(t *goTest, top string, e goEvent) {
 	case "attr":
 		t.attribute(e)
 	case "pass", "fail", "skip":
+		if t.panics && s.tests.runBesides(top) && s.said.last.strayPanic() {
+			t.panics = false
+		}
 		if e.Action != "fail" || !t.examplePanics(e.Test) {
 			s.end(t, top, e)
 		}

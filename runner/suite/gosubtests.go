@@ -32,6 +32,19 @@ type goTest struct {
 	resumed  bool // the parallel tests have begun
 }
 
+// goTests are those that have not ended, by their names.
+type goTests map[string]*goTest
+
+// runBesides reports whether another test than that one runs. With "" any counts.
+func (all goTests) runBesides(top string) bool {
+	for name, t := range all {
+		if name != top && !t.paused {
+			return true
+		}
+	}
+	return false
+}
+
 // follow takes an event of a subtest.
 func (t *goTest) follow(e goEvent) {
 	switch e.Action {
@@ -88,10 +101,11 @@ func (t *goTest) count(now time.Time, waited bool) time.Duration {
 }
 
 // within names the innermost subtests that run, for the end of a sentence; "" where none do, or too many to tell anything.
-func (t *goTest) within() string {
+func (t *goTest) within(last *goReported) string {
 	const most = 4
 	inner := maps.Clone(t.open)
-	for name := range t.open {
+	maps.DeleteFunc(inner, func(name string, _ bool) bool { return last.awaits(name) })
+	for name := range maps.Clone(inner) {
 		for outer := range around(name) {
 			delete(inner, outer)
 		}

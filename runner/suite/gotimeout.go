@@ -34,9 +34,13 @@ func (s *goSession) timeout(top string) {
 	if t == nil || t.paused || s.late != nil {
 		return // it ended just in time
 	}
+	if s.seemsOver(top) {
+		t.told = false
+		return
+	}
 	text := t.text()
 	v := verdict{file: s.dirOf, name: top, verdict: labmesh.TestTimeout, seconds: s.c.conf.CaseTimeout, log: span(output.Stdout, t.from, s.c.log.at),
-		message: fmt.Sprintf("it ran past its timeout of %g s%s\n%s", s.c.conf.CaseTimeout, t.within(), text)}
+		message: fmt.Sprintf("it ran past its timeout of %g s%s\n%s", s.c.conf.CaseTimeout, t.within(&s.said.last), text)}
 	s.late = &goHang{test: top, verdict: v}
 }
 
@@ -52,10 +56,11 @@ func (s *goSession) look(now time.Time) (kill bool) {
 	}
 	busy := false // else one that seems to wait may hang, after it has made its subtests
 	for name, t := range s.tests {
-		busy = busy || !t.paused && !t.waits(name)
+		busy = busy || !t.paused && !t.waits(name) && !s.seemsOver(name)
 	}
 	for name, t := range s.tests {
-		if t.count(now, t.paused || busy && t.waits(name)) > caseTimeout(&s.c.conf) && !t.told && !t.paused {
+		rests := t.paused || s.seemsOver(name)
+		if t.count(now, rests || busy && t.waits(name)) > caseTimeout(&s.c.conf) && !t.told && !rests {
 			t.told = s.tell(name)
 			break
 		}
@@ -83,7 +88,7 @@ func (s *goSession) lookAround(now time.Time) {
 	}
 	printed := s.c.a.Output.Size(output.Stdout) + s.c.a.Output.Size(output.Stderr)
 	switch {
-	case most == 0 || s.atTest():
+	case most == 0 || s.tests.runBesides(""):
 		s.idle = goIdle{}
 	case s.idle.since.IsZero() || builds && printed != s.idle.printed:
 		s.idle = goIdle{now, printed}
@@ -92,19 +97,14 @@ func (s *goSession) lookAround(now time.Time) {
 	}
 }
 
-// atTest reports whether a test runs.
-func (s *goSession) atTest() bool {
-	for _, t := range s.tests {
-		if !t.paused {
-			return true
-		}
-	}
-	return false
+// seemsOver reports whether a test has ended by its output, and Go may wait for another before it says so.
+func (s *goSession) seemsOver(top string) bool {
+	return s.said.last.awaits(top) && s.tests.runBesides(top)
 }
 
 // overdue takes the word that no test ran for too long.
 func (s *goSession) overdue() {
-	if s.late != nil || s.atTest() {
+	if s.late != nil || s.tests.runBesides("") {
 		return // it went on just in time
 	}
 	s.release()
