@@ -126,3 +126,21 @@ func TestAParallelGoTestThatHasEndedIsNotTakenForTheOneThatGoesOn(t *testing.T) 
 		})
 	}
 }
+
+// TestAPanicIsNotGivenToTheTestThatSpeaksBeforeItIsPrinted. Go asks the error for its text after it has said that TestA failed.
+func TestAPanicIsNotGivenToTheTestThatSpeaksBeforeItIsPrinted(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	for _, then := range []string{`t.Log("here"); close(spoken); time.Sleep(time.Hour)`, `time.AfterFunc(time.Second, func() { close(spoken) })`} {
+		got := runChunk(t, map[string]string{"go.mod": "module m\n", "a_test.go": `package m
+import ("testing"; "time")
+var both, asked, spoken = false, make(chan int), make(chan int)
+type slow struct{}
+func (slow) Error() string { close(asked); <-spoken; return "boom" }
+func TestA(t *testing.T) { both = true; t.Parallel(); panic(slow{}) }
+func TestB(t *testing.T) { t.Parallel(); if both { <-asked; ` + then + ` } }
+`}, suite.Config{Framework: suite.Go, Cases: ids(".::TestA .::TestB"), Args: []string{"-parallel=2"}})
+		got.want(t, ".::TestA", labmesh.TestCrashed, "panic: boom")
+		got.want(t, ".::TestB", labmesh.TestPassed, "")
+	}
+}

@@ -22,7 +22,7 @@ type goTimes struct {
 }
 
 // goRepeats are the verdicts of a package that wait for its end: on tests that run more than once, on tests that failed
-// after they had passed, and failures of which a TestMain may make nothing.
+// after they had passed, failures of which a TestMain may make nothing, and those whose panic may still come.
 type goRepeats struct {
 	again bool                // tests may run more than once
 	main  bool                // the package has a TestMain

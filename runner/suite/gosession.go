@@ -251,7 +251,7 @@ func (s *goSession) finish(t *goTest, top string, v verdict) {
 	for i := range t.subs {
 		t.subs[i].name = top + s.c.dir.steady(t.subs[i].name[len(top):])
 	}
-	if s.repeats.waits(v, len(s.want)) {
+	if s.repeats.waits(v, len(s.want)) || t.resumed && len(s.tests) > 0 && failedSilently(t.subs, v) {
 		s.repeats.hold(top, t.subs, v)
 		return
 	}
@@ -300,7 +300,7 @@ func (s *goSession) conclude(exit process.Exit, err error) (alone []string) {
 		return nil
 	case s.late != nil || s.panic || s.c.halted:
 		return nil // what was under way besides is to run again
-	case len(under) > 0 && s.endedByEarlier(under):
+	case !s.clean && s.repeats.takePanic(s.printedBy(under), s.order), len(under) > 0 && s.endedByEarlier(under):
 		return nil // the same
 	case len(under) == 1:
 		s.crashed(under[0], exit, err)

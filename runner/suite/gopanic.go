@@ -1,0 +1,39 @@
+package suite
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/process"
+)
+
+// A test that panics first says that it has failed. Where a parallel one speaks before the panic is printed, Go gives the panic to that one.
+
+// ownPanic is that of a test, as package testing passes it on, up to the end of its stack.
+var ownPanic = regexp.MustCompile(`(?m)^panic: .*\n(?:[\t[].*\n)*\ngoroutine \d+ .*:\ntesting\.tRunner\.func.*\n(?:.+\n)*`)
+
+// failedSilently reports whether a test has failed, and neither it nor a subtest has said why. Its panic may still come.
+func failedSilently(subs []verdict, top verdict) bool {
+	speaks := func(v verdict) bool { return v.verdict.Bad() && strings.Contains(v.message, "\n") }
+	return top.verdict == labmesh.TestFailed && !speaks(top) && !slices.ContainsFunc(subs, speaks)
+}
+
+// takePanic reports whether an output has the panic of a test that has failed before. It gives it to that one where its verdict waits.
+func (r *goRepeats) takePanic(printed string, order []string) bool {
+	text := ownPanic.FindString(printed)
+	failed := slices.DeleteFunc(slices.Clone(order), func(top string) bool { fine, ended := r.fine[top]; return fine || !ended })
+	if text == "" || len(failed) == 0 {
+		return false
+	}
+	if named := slices.IndexFunc(failed, func(top string) bool { return strings.Contains(text, "."+top+"(") || strings.Contains(text, "."+top+".func") }); named >= 0 {
+		failed = failed[named : named+1]
+	}
+	if h := r.held[failed[0]]; h != nil && len(failed) == 1 {
+		v := &h.all[h.places[failed[0]]]
+		v.verdict, v.message = labmesh.TestCrashed, fmt.Sprintf("crashed while running %s: %s\n%s\n%s", v.name, goEnding(process.Exit{}, nil, text), v.message, text)
+	}
+	return true
+}
