@@ -28,8 +28,11 @@ func (r *goRepeats) takePanic(printed string, order []string) bool {
 	if text == "" || len(failed) == 0 {
 		return false
 	}
-	if named := slices.IndexFunc(failed, func(top string) bool { return strings.Contains(text, "."+top+"(") || strings.Contains(text, "."+top+".func") }); named >= 0 {
-		failed = failed[named : named+1]
+	inStack := func(top string) bool {
+		return strings.Contains(text, "."+top+"(") || strings.Contains(text, "."+top+".func")
+	}
+	if at := slices.IndexFunc(failed, inStack); at >= 0 {
+		failed = failed[at : at+1]
 	}
 	if h := r.held[failed[0]]; h != nil && len(failed) == 1 {
 		v := &h.all[h.places[failed[0]]]

@@ -81,6 +81,5 @@ def watch_ports(events: Events) -> bool:
 
     wrappers = {name: watched(getattr(sockets, name)) for name in ("connect", "connect_ex") if name not in vars(sockets)}
     for name, wrapper in dict(wrappers, bind=bind).items():
-        wrapper.__module__ = "socket"
         setattr(sockets, name, update_wrapper(Method(wrapper), wrapper))
     return True
