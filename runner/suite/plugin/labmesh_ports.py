@@ -80,6 +80,7 @@ def watch_ports(events: Events) -> bool:
         return connects
 
     wrappers = {name: watched(getattr(sockets, name)) for name in ("connect", "connect_ex") if name not in vars(sockets)}
-    for name, wrapper in dict(wrappers, bind=bind).items():
+    wrappers["bind"] = bind
+    for name, wrapper in wrappers.items():
         setattr(sockets, name, update_wrapper(Method(wrapper), wrapper))
     return True
