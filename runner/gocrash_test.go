@@ -83,8 +83,8 @@ func TestHangsBeforeItsSubtests(t *testing.T) { t.Run("waits", (*testing.T).Para
 // TestA only when TestB is over.
 func besideOneThatEnded(a, b string) string {
 	return `package p
-import ("log"; "os"; "testing"; "time")
-var begun, over, _, _ = make(chan int, 1), make(chan int), log.Fatal, os.Exit
+import ("log"; "testing"; "time")
+var begun, over, _ = make(chan int, 1), make(chan int), log.Fatal
 func first(t *testing.T) { t.Parallel(); defer close(over); <-begun; ` + a + ` }
 func second(t *testing.T) { t.Parallel(); begun <- 0; <-over; time.Sleep(500 * time.Millisecond); ` + b + ` }
 func TestA(t *testing.T) { first(t) }

@@ -10,7 +10,7 @@ import (
 	"github.com/labmesh/labmesh/process"
 )
 
-// A test that panics first says that it has failed. Where a parallel one speaks before the panic is printed, Go gives the panic to that one.
+// Go says that a test has failed before it prints its panic. Where a parallel test speaks in between, Go gives the panic to that one.
 
 // ownPanic is that of a test, as package testing passes it on, up to the end of its stack.
 var ownPanic = regexp.MustCompile(`(?m)^panic: .*\n(?:[\t[].*\n)*\ngoroutine \d+ .*:\ntesting\.tRunner\.func.*\n(?:.+\n)*`)

@@ -104,8 +104,11 @@ func (t *goTest) count(now time.Time, waited bool) time.Duration {
 func (t *goTest) within(last *goReported) string {
 	const most = 4
 	inner := maps.Clone(t.open)
-	maps.DeleteFunc(inner, func(name string, _ bool) bool { return last.awaits(name) })
-	for name := range maps.Clone(inner) {
+	for name := range t.open {
+		if last.awaits(name) {
+			delete(inner, name)
+			continue
+		}
 		for outer := range around(name) {
 			delete(inner, outer)
 		}
