@@ -59,6 +59,9 @@ func TestExits(t *testing.T) { with(t, func(*testing.T) { os.Exit(3) }) }
 `}, suite.Config{Framework: suite.Go, Cases: ids(".::TestHangs .::TestExits"), CaseTimeout: 3})
 	got.want(t, ".::TestHangs", labmesh.TestTimeout, ", in TestHangs/outer/inner\n")
 	got.want(t, ".::TestExits", labmesh.TestCrashed, ", in TestExits/outer/inner\n")
+	if got.cases[".::TestExits"].Seconds == 0 {
+		t.Error("the crash took no time")
+	}
 }
 
 func TestAGoTestThatHangsSaysWhere(t *testing.T) {

@@ -16,7 +16,7 @@ func (s *goSession) crashed(top string, exit process.Exit, err error) {
 	t := s.tests[top]
 	text := t.text()
 	rest := s.said.all()
-	v := verdict{file: s.dirOf, name: top, verdict: labmesh.TestCrashed, log: span(output.Stdout, t.from, s.c.log.at),
+	v := verdict{file: s.dirOf, name: top, verdict: labmesh.TestCrashed, seconds: max(s.said.at.Sub(t.began).Seconds(), 0), log: span(output.Stdout, t.from, s.c.log.at),
 		message: fmt.Sprintf("crashed while running %s: %s\n%s", top, goEnding(exit, err, text+"\n"+rest)+t.within(&s.said.last), text+rest)}
 	if strings.Contains(text+rest, "panic: test timed out after ") {
 		v.verdict = labmesh.TestTimeout

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/labmesh/labmesh/output"
 )
@@ -18,6 +19,7 @@ type goSaid struct {
 	none   bool                 // the package had no test to run
 	left   bool                 // its program has ended with 0 amid a test, and go test tells that as the end of the test
 	fell   string               // the line that tells of a race before its tests, or a race or a crash after them
+	at     time.Time            // when the package failed
 	mute   goMute
 	last   goReported
 }
@@ -33,7 +35,7 @@ func (s *goSaid) fail(e goEvent) {
 	if b := s.builds[e.FailedBuild]; b != nil {
 		why = b.String() + withoutC(b.String()) + "[build failed]\n" // as Go ends what it says; suite/verdicts.go reads that
 	}
-	s.failed[e.Package] = why
+	s.failed[e.Package], s.at = why, e.Time
 	s.text = keepEnds{}
 }
 

@@ -106,7 +106,7 @@ func (s *goSession) event(e goEvent) {
 			s.c.startTook(s.dirOf, e.Time.Sub(s.began))
 		}
 		s.built = true
-		s.tests[top] = &goTest{from: s.c.log.at, texts: map[string]*goText{}, open: map[string]bool{}, forks: map[string]bool{}}
+		s.tests[top] = &goTest{began: e.Time, from: s.c.log.at, texts: map[string]*goText{}, open: map[string]bool{}, forks: map[string]bool{}}
 		s.order = append(s.order, top)
 	case s.tests[top] != nil:
 		s.ofTest(s.tests[top], top, e)
@@ -151,7 +151,7 @@ func (s *goSession) ofTest(t *goTest, top string, e goEvent) {
 		}
 	case "cont":
 		if e.Test == top {
-			t.paused, t.resumed, t.spent, t.since = false, true, 0, time.Time{}
+			t.paused, t.resumed, t.began, t.spent, t.since = false, true, e.Time, 0, time.Time{}
 		} else if t.forked.IsZero() {
 			t.forked = e.Time
 		}

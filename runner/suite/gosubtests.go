@@ -13,6 +13,7 @@ import (
 
 // goTest is a test at the top of a package that has begun.
 type goTest struct {
+	began  time.Time     // or went on among the parallel ones, as Go says
 	since  time.Time     // when it was last looked at
 	spent  time.Duration // of its timeout
 	told   bool          // the supervisor has written that it ran past its timeout
