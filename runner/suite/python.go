@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"io"
 	"os"
 	"path"
 	"path/filepath"
@@ -248,23 +247,3 @@ func (c *pyChunk) stream() output.Stream {
 
 // printed is how much is in the log of the attempt so far.
 func (c *pyChunk) printed() int64 { return c.a.Output.Size(c.stream()) }
-
-// stackText is what faulthandler wrote, without the frames of the framework.
-func (c *pyChunk) stackText(file string) string {
-	f, err := c.a.OpenShared(file, os.O_RDONLY)
-	if err != nil {
-		return ""
-	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, fileBytesMax))
-	if err != nil {
-		return ""
-	}
-	var b strings.Builder
-	for line := range strings.Lines(string(data)) {
-		if !strings.Contains(line, "/_pytest/") && !strings.Contains(line, "/pluggy/") && !strings.Contains(line, "/"+ownDir+"/") && !strings.Contains(line, "<labmesh_hook>") {
-			b.WriteString(line)
-		}
-	}
-	return tail(strings.TrimSpace(b.String()), 3000)
-}

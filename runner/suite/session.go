@@ -3,18 +3,14 @@ package suite
 import (
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/labmesh/labmesh"
-	"github.com/labmesh/labmesh/internal/portable"
 	"github.com/labmesh/labmesh/junit"
-	"github.com/labmesh/labmesh/output"
 	"github.com/labmesh/labmesh/process"
 	"github.com/labmesh/labmesh/worker"
 )
@@ -93,10 +89,10 @@ type session struct {
 	ahead     []string  // the case that came next when it last said so; nil before it has
 	since     time.Time // when running was seen
 	from      int64     // where its output begins in the log
-	errFrom   int64     // where that of the interpreter begins on stderr
 	seen      int64     // how much was in the log at the last look
-	late      string    // ran past its timeout
-	cancelled bool      // it was interrupted from here: how tests end after that says nothing of them
+	output    testOutput
+	late      string // ran past its timeout
+	cancelled bool   // it was interrupted from here: how tests end after that says nothing of them
 	interrupt string
 	well      bool // the test that ended the session said that all is well
 	ended     int  // verdicts
@@ -146,7 +142,7 @@ type found struct {
 }
 
 func newSession(c *pyChunk, cases []string) *session {
-	s := &session{c: c, cases: make(map[string]bool, len(cases)), found: found{ties: map[string]int{}, marked: map[string]bool{}, excused: map[string]bool{}, broken: map[string]string{}, skipped: map[string]string{}}, seen: c.printed(), errFrom: c.a.Output.Size(output.Stderr), bad: c.badCases()}
+	s := &session{c: c, cases: make(map[string]bool, len(cases)), found: found{ties: map[string]int{}, marked: map[string]bool{}, excused: map[string]bool{}, broken: map[string]string{}, skipped: map[string]string{}}, seen: c.printed(), output: newTestOutput(c), bad: c.badCases()}
 	for _, id := range cases {
 		if s.cases[id] = true; c.ended[id] {
 			s.ended++ // it runs again for a port: how the interpreter ends still counts
@@ -214,6 +210,7 @@ func (s *session) line(line []byte) {
 		s.c.compareSkips()
 	case kindStart:
 		s.running, s.down, s.since, s.from, s.told = e.ID, "", time.Time{}, s.seen, false
+		s.output.testBegins()
 	case kindAhead:
 		if s.waits() {
 			s.since = time.Time{} // that was no test's time
@@ -228,7 +225,7 @@ func (s *session) line(line []byte) {
 	case kindTimeout:
 		if s.running == e.ID && s.cases[e.ID] {
 			s.late, s.running = e.ID, ""
-			s.say(e.ID, labmesh.TestTimeout, s.c.conf.CaseTimeout, fmt.Sprintf("it ran past its timeout of %g s\n%s", s.c.conf.CaseTimeout, s.where()))
+			s.say(e.ID, labmesh.TestTimeout, s.c.conf.CaseTimeout, fmt.Sprintf("it ran past its timeout of %g s\n%s", s.c.conf.CaseTimeout, s.output.remains(s.plan.Stack).where(s.down)))
 		}
 	case kindWarning:
 		s.c.warn(e.Text)
@@ -334,6 +331,7 @@ func (s *session) awaitOutput() {
 // end although it is done.
 func (s *session) look(now time.Time) (kill bool) {
 	s.seen = s.c.printed()
+	s.output.look()
 	s.c.turn.servers.watch(&s.c.turn.seat, now)
 	s.c.compareSkips()
 	if now.Sub(s.c.turn.refused) > nextPortWithin {
@@ -347,10 +345,10 @@ func (s *session) look(now time.Time) (kill bool) {
 	case s.done:
 		s.lingered = now.Sub(s.doneAt) > s.endWithin(&s.c.conf)
 		return s.lingered
-	case s.running == "" || s.c.conf.CaseTimeout == 0 || s.waits() || s.cancelled:
+	case s.running == "" || s.waits() || s.cancelled:
 	case s.since.IsZero():
 		s.since = now
-	case !s.told && s.overdue(now):
+	case s.c.conf.CaseTimeout > 0 && !s.told && s.overdue(now):
 		data, err := json.Marshal(map[string]string{"e": kindTimeout, "id": s.running})
 		s.told = err == nil && s.c.appendLine(s.plan.Events, data) == nil // its turn comes with the next look
 	}
@@ -374,15 +372,6 @@ func (s *session) overdue(now time.Time) bool {
 	}
 	info, err := os.Stat(s.plan.Stack)
 	return over > stackDelayMax || err == nil && info.Size() > 0
-}
-
-// where says what the test at hand was at. Neither a retry nor its quarantine excuses what went wrong with a fixture of others.
-func (s *session) where() string {
-	at := strings.TrimPrefix(s.c.stackText(s.plan.Stack)+readCaptured(s.c.chunk, s.plan.Stack).sections(), "\n")
-	if s.down == "" {
-		return at
-	}
-	return "in teardown: " + s.down + "\n" + at
 }
 
 // diskFull is why an interpreter that did not come to its end could not say so:
@@ -416,7 +405,7 @@ func (s *session) conclude(exit process.Exit, err error) (more bool) {
 	case crashed && s.well && exit.Code == 0 && exit.Signal == 0:
 		s.say(s.running, labmesh.TestSkipped, 0, how)
 	case crashed:
-		s.say(s.running, labmesh.TestCrashed, 0, fmt.Sprintf("crashed while running %s: %s\n%s", s.running, how, s.where()))
+		s.crashed(exit, how)
 	}
 	s.from = -1 // what follows has no output of its own
 	if s.fellOverOthers() {
@@ -469,12 +458,6 @@ func (s *session) fellOverOthers() bool {
 	return s.found.importing != "" && !s.done && len(s.plan.Suite) > 0 && !slices.Contains(s.plan.Paths, s.found.importing)
 }
 
-// fellImporting says that a file ended the interpreter, and what was heard of it last.
-func (s *session) fellImporting(how string) string {
-	return fmt.Sprintf("crashed while importing %s: %s\n%s", s.found.importing, how, strings.TrimSpace(s.c.stackText(s.plan.Stack)+"\n"+s.c.lastWords())) +
-		readCaptured(s.c.chunk, s.plan.Stack).sections()
-}
-
 // failedOutside records what went wrong with the interpreter while no test ran.
 func (s *session) failedOutside(when, how string) {
 	if s.c.badCases() > 0 {
@@ -490,30 +473,4 @@ func (s *session) file(file string, v labmesh.TestVerdict, message string) {
 			s.say(id, v, 0, message)
 		}
 	}
-}
-
-// how says in words how the interpreter ended.
-func (s *session) how(exit process.Exit, err error) string {
-	if s.interrupt != "" {
-		return "the session was ended by " + s.interrupt
-	}
-	if s.done && exit.Signal == 0 || exit.Signal != 0 && exit.Signal != syscall.SIGABRT || exit.OOM {
-		return ending(exit, err)
-	}
-	printed := cmp.Or(readCaptured(s.c.chunk, s.plan.Stack).stderr, s.c.printedSince(output.Stderr, s.errFrom, nativeReportWithin))
-	return ending(exit, err) + afterColon(nativeReason(printed))
-}
-
-func ending(exit process.Exit, err error) string {
-	switch {
-	case errors.Is(err, errTooMuch):
-		return err.Error()
-	case exit.OOM:
-		return "it was killed because memory ran out"
-	case exit.Signal == syscall.SIGKILL:
-		return "SIGKILL (by itself, or for want of memory)"
-	case exit.Signal != 0:
-		return portable.SignalName(exit.Signal)
-	}
-	return fmt.Sprintf("exit code %d", exit.Code)
 }

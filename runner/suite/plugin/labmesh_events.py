@@ -334,7 +334,10 @@ def watch(stack, seconds):
         pass
 
 
-def unwatch():
+def unwatch(seconds: "float | None") -> None:
+    """Takes back what watch has asked for. Without seconds the timer is the suite's: there is only one."""
+    if not seconds:
+        return
     try:
         import faulthandler
 

@@ -249,8 +249,7 @@ class Plugin:
             self.pytest_runtest_logfinish(report.nodeid, None)
 
     def pytest_runtest_logfinish(self, nodeid, location):
-        if self.plan.get("timeout"):
-            self.helpers.unwatch()
+        self.helpers.unwatch(self.plan.get("timeout"))
         if self.at_hand(nodeid) and nodeid not in self.beside:
             self.finished = self.run_of(nodeid)
         else:
@@ -360,7 +359,7 @@ class Plugin:
                     self.unmet = "\nran before it, and failed here: %s\n%s" % (self.id_of(needed), text)
             finally:
                 self.aside = False
-                self.helpers.unwatch()
+                self.helpers.unwatch(self.plan.get("timeout"))
 
     def show(self, report):
         """Prints a failure when it happens: at the end may be too late."""

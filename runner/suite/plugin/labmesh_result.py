@@ -16,6 +16,7 @@ from labmesh_times import Stopwatch
 # How verdicts rank: what comes later in a test makes one worse, never better.
 RANKS = ("passed", "skipped", "xfailed", "error", "failed")
 UNEXPECTED = "unexpected success: it is marked as an expected failure, and passed"
+RULE = "-" * 70 + "\n"  # pycaptured.go takes what follows it for the output of tests
 
 
 class Result(unittest.TextTestResult):
@@ -51,7 +52,7 @@ class Result(unittest.TextTestResult):
         verdict, texts, _ = self.ended[name]
         if self.going.get(name, get_ident()) != get_ident() and verdict not in ("failed", "error"):
             return  # it ends when it stops
-        helpers.unwatch()
+        helpers.unwatch(self.plan.get("timeout"))
         if verdict in ("failed", "error") and self.ran and self.wrong() == self.before:
             verdict, texts = "passed", []  # its own run has taken the failure back, as after another try
         if verdict == "passed" and self.wrong() > self.before:  # its own run may have copied that from another result
@@ -189,7 +190,7 @@ class Result(unittest.TextTestResult):
             entry[0] = max(entry[0], verdict, key=RANKS.index)
             entry[1].append(text)
         if shown:
-            self.out.write("=" * 70 + "\n%s: %s\n" % (verdict, name or test) + "-" * 70 + "\n" + text + "\n")
+            self.out.write("=" * 70 + "\n%s: %s\n" % (verdict, name or test) + RULE + text + "\n" + RULE)
             self.out.flush()
             helpers.until_read(self.out)
 

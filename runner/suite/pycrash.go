@@ -1,0 +1,67 @@
+package suite
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/portable"
+	"github.com/labmesh/labmesh/output"
+	"github.com/labmesh/labmesh/process"
+)
+
+// lastLineKept is how many bytes of the last line on stderr a reason has.
+const lastLineKept = 300
+
+// crashed gives the verdict on the test at hand, which the interpreter has not outlasted.
+func (s *session) crashed(exit process.Exit, how string) {
+	seconds := 0.0
+	if !s.since.IsZero() {
+		seconds = time.Since(s.since).Seconds()
+	}
+	r := s.output.remains(s.plan.Stack)
+	if timer, dump := s.output.watchdog(r); timer != "" && exit.Code == 1 {
+		s.say(s.running, labmesh.TestTimeout, seconds, fmt.Sprintf("it ran past its timeout, and %s ended its interpreter\n%s", timer, dump.where(s.down)))
+		return
+	}
+	if r.stderr != "" && exit.Signal == 0 && how == ending(process.Exit{Code: exit.Code}, nil) { // as where C calls exit
+		how += "; the last line on stderr: " + tail(strings.TrimSpace(r.stderr[strings.LastIndexByte(r.stderr, '\n')+1:]), lastLineKept)
+	}
+	s.say(s.running, labmesh.TestCrashed, seconds, fmt.Sprintf("crashed while running %s: %s\n%s", s.running, how, r.where(s.down)))
+}
+
+// fellImporting says that a file ended the interpreter, and what was heard of it last.
+func (s *session) fellImporting(how string) string {
+	return fmt.Sprintf("crashed while importing %s: %s\n%s", s.found.importing, how, strings.TrimSpace(s.c.stackText(s.plan.Stack)+"\n"+s.c.lastWords())) +
+		readCaptured(s.c.chunk, s.plan.Stack).sections()
+}
+
+// how says in words how the interpreter ended.
+func (s *session) how(exit process.Exit, err error) string {
+	if s.interrupt != "" {
+		return "the session was ended by " + s.interrupt
+	}
+	if s.done && exit.Signal == 0 || exit.Signal != 0 && exit.Signal != syscall.SIGABRT || exit.OOM {
+		return ending(exit, err)
+	}
+	printed := cmp.Or(readCaptured(s.c.chunk, s.plan.Stack).stderr, s.c.printedSince(output.Stderr, s.output.from.stderr, nativeReportWithin))
+	return ending(exit, err) + afterColon(nativeReason(printed))
+}
+
+func ending(exit process.Exit, err error) string {
+	switch {
+	case errors.Is(err, errTooMuch):
+		return err.Error()
+	case exit.OOM:
+		return "it was killed because memory ran out"
+	case exit.Signal == syscall.SIGKILL:
+		return "SIGKILL (by itself, or for want of memory)"
+	case exit.Signal != 0:
+		return portable.SignalName(exit.Signal)
+	}
+	return fmt.Sprintf("exit code %d", exit.Code)
+}

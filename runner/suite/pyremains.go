@@ -1,0 +1,92 @@
+package suite
+
+import (
+	"cmp"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/labmesh/labmesh/output"
+)
+
+// stacksKept is how many bytes of stacks a message has.
+const stacksKept = 3000
+
+// failureEnds is the line with which plugin/labmesh_result.py ends a failure that it prints.
+var failureEnds = strings.Repeat("-", 70) + "\n"
+
+// remains are what tells of a test that has ended its interpreter, or hangs.
+type remains struct {
+	stacks string // as faulthandler writes them
+	captured
+}
+
+// where says what the test was at. Neither a retry nor its quarantine excuses what went wrong as a fixture of others was torn down.
+func (r remains) where(tornDown string) string {
+	at := strings.TrimPrefix(r.stacks+r.sections(), "\n")
+	if tornDown == "" {
+		return at
+	}
+	return "in teardown: " + tornDown + "\n" + at
+}
+
+// offsets are a place in each stream of the log.
+type offsets struct{ stdout, stderr int64 }
+
+// testOutput follows where the output of the test at hand begins at the earliest. Events and output come by different ways,
+// so that is up to two looks before its start.
+type testOutput struct {
+	c                    *pyChunk
+	from, before, newest offsets
+}
+
+func newTestOutput(c *pyChunk) testOutput {
+	o := testOutput{c: c}
+	o.look()
+	o.from, o.before = o.newest, o.newest
+	return o
+}
+
+func (o *testOutput) look() {
+	o.before, o.newest = o.newest, offsets{o.c.a.Output.Size(output.Stdout), o.c.a.Output.Size(output.Stderr)}
+}
+
+func (o *testOutput) testBegins() { o.from = o.before }
+
+// uncaptured is what the test has written to the stderr of its interpreter.
+func (o *testOutput) uncaptured() string {
+	parts := strings.Split(o.c.printedSince(output.Stderr, o.from.stderr, capturedRead), failureEnds)
+	return strings.TrimSpace(parts[len(parts)-1])
+}
+
+// remains reads those of the test, whose interpreter writes its stacks to a file.
+func (o *testOutput) remains(stack string) remains {
+	r := remains{o.c.stackText(stack), readCaptured(o.c.chunk, stack)}
+	r.stderr = cmp.Or(r.stderr, o.uncaptured())
+	return r
+}
+
+// stackText is what faulthandler wrote, as a message has it.
+func (c *pyChunk) stackText(file string) string {
+	f, err := c.a.OpenShared(file, os.O_RDONLY)
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+	data, err := io.ReadAll(io.LimitReader(f, fileBytesMax))
+	if err != nil {
+		return ""
+	}
+	return ownFrames(string(data))
+}
+
+// ownFrames is the end of stacks, without the frames of the framework.
+func ownFrames(stacks string) string {
+	var b strings.Builder
+	for line := range strings.Lines(stacks) {
+		if !strings.Contains(line, "/_pytest/") && !strings.Contains(line, "/pluggy/") && !strings.Contains(line, "/"+ownDir+"/") && !strings.Contains(line, "<labmesh_hook>") {
+			b.WriteString(line)
+		}
+	}
+	return tail(strings.TrimSpace(b.String()), stacksKept)
+}
