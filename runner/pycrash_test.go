@@ -32,6 +32,7 @@ class T(unittest.TestCase):
     def test_2(self): os._exit(2)
     def test_3(self):
         time.sleep(1)
+        os.write(1, b"cell 7\n")
         os.write(2, b"reading the mesh\nerror: a cell has no volume\n")
         os._exit(3)
     def test_4(self): os._exit(4)
@@ -44,6 +45,9 @@ class T(unittest.TestCase):
 		c.want(t, cases[2], labmesh.TestCrashed, "reading the mesh")
 		c.says(t, cases[2], "exit code 3; the last line on stderr: error: a cell has no volume")
 		c.says(t, cases[3], "exit code 4", "volume")
+		if conf.Args == nil {
+			c.want(t, cases[2], labmesh.TestCrashed, "--- Captured stdout ---\ncell 7\n")
+		}
 		if c.cases[cases[2]].Seconds == 0 {
 			t.Errorf("%+v: the crash took no time", conf)
 		}
@@ -86,5 +90,23 @@ class T(unittest.TestCase):
 		c.want(t, cases[1], labmesh.TestTimeout, "line 6 in test_2\n")
 		c.want(t, cases[1], labmesh.TestTimeout, "--- Captured stderr ---\nno answer yet")
 		c.says(t, cases[1], "it ran past its timeout, and faulthandler ended its interpreter", "_pytest", "Timeout (")
+	}
+}
+
+func TestWhatEndsTheCollectionIsNamed(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const breaks = "def pytest_make_collect_report(collector):\n    if collector.name == 'test_b.py': raise SystemExit('no licence')" // as the file itself does in newer versions
+	for _, one := range []struct{ file, source, id, reason string }{
+		{"conftest.py", breaks, "test_b.py", "SystemExit: no licence"},
+		{"test_b.py", "import os; os.write(2, b'no licence'); os._exit(3)", "test_b.py", "exit code 3; the last line on stderr: no licence"},
+		{"conftest.py", "import sys; sys.exit('no licence')", "", "SystemExit: no licence"},
+	} {
+		tree := map[string]string{"test_a.py": "def test_a(): pass\n", "test_b.py": ""}
+		tree[one.file] = one.source
+		got := runChunk(t, tree, suite.Config{Framework: suite.Pytest, Collect: true}).collected
+		if len(got) != 1 || got[0].ID != one.id || !strings.HasSuffix(junit.Reason(got[0].Error), one.reason) {
+			t.Errorf("%s: %+v; want %q alone, with the reason %q", one.source, got, one.id, one.reason)
+		}
 	}
 }

@@ -161,8 +161,8 @@ func (s *session) collectionEnded(exit process.Exit) *collected {
 	case s.done && (exit.Code == 0 || exit.Code == noTests || len(s.found.order) > 0 && exit.Code <= interrupted):
 		return nil
 	}
-	return &collected{Error: s.c.message(fmt.Sprintf("%s could not collect: %s\n%s", s.c.conf.Framework, s.how(exit, nil), s.c.lastWords()+s.found.lacks) +
-		readCaptured(s.c.chunk, s.plan.Stack).sections())}
+	why := fmt.Sprintf("%s could not collect: %s\n%s", s.c.conf.Framework, s.how(exit, nil)+s.stopped, s.c.lastWords()+s.found.lacks)
+	return &collected{ID: s.found.brokeOff, File: clipName(s.found.brokeOff), Error: s.c.message(why + readCaptured(s.c.chunk, s.plan.Stack).sections())}
 }
 
 // collection is the result of a chunk that collects.

@@ -10,7 +10,6 @@ import (
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/internal/portable"
-	"github.com/labmesh/labmesh/output"
 	"github.com/labmesh/labmesh/process"
 )
 
@@ -28,9 +27,6 @@ func (s *session) crashed(exit process.Exit, how string) {
 		s.say(s.running, labmesh.TestTimeout, seconds, fmt.Sprintf("it ran past its timeout, and %s ended its interpreter\n%s", timer, dump.where(s.down)))
 		return
 	}
-	if r.stderr != "" && exit.Signal == 0 && how == ending(process.Exit{Code: exit.Code}, nil) { // as where C calls exit
-		how += "; the last line on stderr: " + tail(strings.TrimSpace(r.stderr[strings.LastIndexByte(r.stderr, '\n')+1:]), lastLineKept)
-	}
 	s.say(s.running, labmesh.TestCrashed, seconds, fmt.Sprintf("crashed while running %s: %s\n%s", s.running, how, r.where(s.down)))
 }
 
@@ -45,11 +41,16 @@ func (s *session) how(exit process.Exit, err error) string {
 	if s.interrupt != "" {
 		return "the session was ended by " + s.interrupt
 	}
-	if s.done && exit.Signal == 0 || exit.Signal != 0 && exit.Signal != syscall.SIGABRT || exit.OOM {
+	asMeant := s.done && exit.Signal == 0 && exit.Code == s.code
+	if asMeant || exit.Signal != 0 && exit.Signal != syscall.SIGABRT || exit.OOM || err != nil {
 		return ending(exit, err)
 	}
-	printed := cmp.Or(readCaptured(s.c.chunk, s.plan.Stack).stderr, s.c.printedSince(output.Stderr, s.output.from.stderr, nativeReportWithin))
-	return ending(exit, err) + afterColon(nativeReason(printed))
+	printed := cmp.Or(readCaptured(s.c.chunk, s.plan.Stack).stderr, s.output.uncaptured())
+	if why := nativeReason(printed); why != "" || exit.Signal != 0 || printed == "" || s.stopped != "" {
+		return ending(exit, nil) + afterColon(why)
+	}
+	last := strings.TrimSpace(printed[strings.LastIndexByte(printed, '\n')+1:]) // as where C has called exit
+	return ending(exit, nil) + "; the last line on stderr: " + tail(last, lastLineKept)
 }
 
 func ending(exit process.Exit, err error) string {

@@ -53,6 +53,11 @@ func (o *testOutput) look() {
 
 func (o *testOutput) testBegins() { o.from = o.before }
 
+// stdout is what the test and its framework have written there.
+func (o *testOutput) stdout() string {
+	return o.c.printedSince(output.Stdout, o.from.stdout, capturedRead)
+}
+
 // uncaptured is what the test has written to the stderr of its interpreter.
 func (o *testOutput) uncaptured() string {
 	parts := strings.Split(o.c.printedSince(output.Stderr, o.from.stderr, capturedRead), failureEnds)
@@ -63,6 +68,9 @@ func (o *testOutput) uncaptured() string {
 func (o *testOutput) remains(stack string) remains {
 	r := remains{o.c.stackText(stack), readCaptured(o.c.chunk, stack)}
 	r.stderr = cmp.Or(r.stderr, o.uncaptured())
+	if o.c.conf.Framework == Unittest { // pytest writes there itself
+		r.stdout = strings.TrimSpace(o.stdout())
+	}
 	return r
 }
 

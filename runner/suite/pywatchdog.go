@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/labmesh/labmesh/output"
 )
 
 // A suite may have a timer of its own that prints all stacks, and ends the interpreter with 1.
@@ -24,8 +22,8 @@ var (
 
 // watchdog names the timer whose report ends the output of a test, if any, and returns the remains as that has them.
 func (o *testOutput) watchdog(r remains) (timer string, dump remains) {
-	stdout, stderr := o.c.printedSince(output.Stdout, o.from.stdout, capturedRead), o.uncaptured()
-	for _, printed := range []string{stdout, stderr} { // older versions write to the latter
+	stderr := o.uncaptured()
+	for _, printed := range []string{o.stdout(), stderr} { // older versions write to the latter
 		if dump, ok := pytestTimeout(printed); ok {
 			return "pytest-timeout", dump
 		}

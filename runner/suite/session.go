@@ -48,6 +48,7 @@ const (
 	kindError       = "error"       // a file that could not be collected
 	kindSkipped     = "skipped"     // a file that skipped itself
 	kindImporting   = "importing"   // a file is about to be imported
+	kindBrokeOff    = "broke off"   // a file has ended the collection
 	kindCollected   = "collected"   // tests are about to run, or would
 	kindMissing     = "missing"     // a case that was asked for and is not there
 	kindStart       = "start"       // of a test
@@ -137,6 +138,7 @@ type found struct {
 	imported  []string
 	unrun     []string
 	importing string // the file at hand
+	brokeOff  string // the file that has ended the collection, as by sys.exit
 	whole     bool   // the collection came to its end
 	listed    bool   // the interpreter knows all tests of the suite, and can run each of them
 }
@@ -193,6 +195,8 @@ func (s *session) line(line []byte) {
 		s.found.missing = append(s.found.missing, e.ID)
 	case kindImporting:
 		s.found.importing, s.found.imported = e.ID, append(s.found.imported, e.ID)
+	case kindBrokeOff:
+		s.found.brokeOff = e.ID
 	case kindMarked:
 		s.found.marked[e.ID] = true
 	case kindExcused:

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from typing import Any
 
     from _pytest.fixtures import FixtureDef, SubRequest
-    from pytest import Config, Item, Parser, Session, TestReport
+    from pytest import Collector, Config, Item, Parser, Session, TestReport
 
     from labmesh_events import Events
     from labmesh_machine import Vocabulary
@@ -526,10 +526,13 @@ def hooks(pytest, plugin, typed, seat, needs, cover, machine):
                 plugin.order.before_teardown(item, nextitem)
 
         @pytest.hookimpl(hookwrapper=True)
+        def pytest_make_collect_report(self, collector: "Collector") -> "Generator[None, Any, None]":
+            if (yield).excinfo and isinstance(collector, pytest.File):
+                plugin.events.write("broke off", id=plugin.name_of(collector.nodeid, collector))
+
+        @pytest.hookimpl(hookwrapper=True)
         def pytest_collection_modifyitems(self, session, config):
-            if (yield).excinfo and plugin.want is None:  # as for a -k that is no expression: the suite is wrong, not each test
-                del session.items[:]
-            else:
+            if not (yield).excinfo or plugin.want is not None:
                 config.labmesh_session = session
 
         @pytest.hookimpl(hookwrapper=True, tryfirst=True)
@@ -537,8 +540,11 @@ def hooks(pytest, plugin, typed, seat, needs, cover, machine):
             # Not earlier: a conftest.py may wrap pytest_collection_modifyitems, and here prepare each test, or drop it.
             if plugin.plan.get("collect"):
                 session.config.option.verbose = -2  # else it prints them all
+            whole = hasattr(session.config, "labmesh_session")
+            if not whole and plugin.want is None:  # as for a -k that is no expression: the suite is wrong, not each test
+                del session.items[:]
             yield
-            if hasattr(session.config, "labmesh_session"):  # else the collection broke off
+            if whole:
                 settle_names(session.items, plugin, pytest.File)
                 plugin.chance.unshuffle(session.items, plugin.id_of)
                 plugin.say_words(machine.Vocabulary(session.config, pytest.__version__), session.items)
