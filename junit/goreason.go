@@ -9,6 +9,7 @@ import (
 var (
 	goSays     = regexp.MustCompile(`\A\s*([\pL\pN_./-]+\.go:\d+:(?:\d+:)?)`)
 	goCycle    = regexp.MustCompile(`(?m)\A(package \S+)\n(?:\s+imports .*\n)*?\s+imports .*: (import cycle not allowed.*)$`)
+	goLinks    = regexp.MustCompile(`\A\S*link: running \S+ failed: .*\n(?:.*(?: -o .*|warning: .*|:)\n)*(.+)`) // what the linker of C says, after its command
 	goCompares = regexp.MustCompile(`\A\s*(?i:got|have|want|actual|expected)\b`)
 	example    = regexp.MustCompile(`(?s)\A--- FAIL: Example\S* \(\S+\)\ngot:\n(.*?)\nwant( \(unordered\))?:\n?(.*)`)
 	race       = regexp.MustCompile(`\nWARNING: DATA RACE\n.*\n(?:  (?:runtime|internal|sync)\b.*\n.*\n)*.*\n +(\S+)`)
@@ -61,6 +62,9 @@ func ofGo(text string) string {
 	}
 	if m := goCycle.FindStringSubmatch(text); m != nil {
 		return m[1] + ": " + m[2]
+	}
+	if m := goLinks.FindStringSubmatch(text); m != nil {
+		return m[1]
 	}
 	if reason := ofGoLibrary(text); reason != "" {
 		return reason
