@@ -153,7 +153,7 @@ func Parted(results []Result) *Result {
 			several[file] = true
 		}
 		tasks[file] = task
-		if several[file] && r.Bad() && (r.Verdict == labmesh.TestFailed || r.Verdict == labmesh.TestError) {
+		if several[file] && r.Bad() && !notBuilt(r.Last()) && (r.Verdict == labmesh.TestFailed || r.Verdict == labmesh.TestError) {
 			return r
 		}
 	}

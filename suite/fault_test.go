@@ -189,6 +189,17 @@ func TestASubtestIsNotAfterTheTestsThatFollowItsOwn(t *testing.T) {
 	}
 }
 
+func TestAPackageThatDoesNotBuildNeedsNoEarlierTest(t *testing.T) {
+	t.Parallel()
+	unbuilt := func(name string, task labmesh.TaskID) suite.Result {
+		run := suite.Run{TestCase: labmesh.TestCase{Verdict: labmesh.TestError, Message: "undefined: f\n[build failed]\n"}, Source: suite.Source{Task: task}}
+		return suite.Result{Case: suite.Case{File: "pkg", Name: name}, Verdict: labmesh.TestError, Runs: []suite.Run{run}}
+	}
+	if r := suite.Parted([]suite.Result{unbuilt("TestA", "1"), unbuilt("TestB", "2")}); r != nil {
+		t.Error(r.Case.Name)
+	}
+}
+
 func TestCrashesAtOnePlaceAreOneFault(t *testing.T) {
 	t.Parallel()
 	var results []suite.Result
