@@ -74,6 +74,9 @@ func TestChunkIsTakenUpAgainFromItsFiles(t *testing.T) {
 	}
 	for i, c := range again {
 		old := before.cases[before.order[i]]
+		if old.Verdict == labmesh.TestCrashed {
+			old.Seconds = c.Seconds // no file has its time: only a worker that is there sees it
+		}
 		if old.Log = ""; idOf(c) != before.order[i] || c != old {
 			t.Errorf("%+v\nwas %+v", c, old)
 		}
