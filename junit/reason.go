@@ -1,6 +1,7 @@
 package junit
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"regexp"
@@ -15,7 +16,7 @@ var (
 	goBuilds   = regexp.MustCompile(`^\s*(?:# .*\n)+`)               // names what was not built
 	batsSays   = regexp.MustCompile("(?m)\n\\((?:in|from) [^)]*\\)\n +(`.*)$")
 	internal   = regexp.MustCompile(`(?m)\nINTERNALERROR> (\S.*)$`)
-	refusal    = regexp.MustCompile(`(?m)\n(?:(?:\S+: error|ERROR): (.+)|([\w.]+Error: .+))$`)
+	refusal    = regexp.MustCompile(`(?m)\n(?:(?:\S+: error|ERROR): (.+:\n\s*.+|.+)|([\w.]+Error: .+))$`)
 	rustSays   = regexp.MustCompile(`\Athread '.*' .*panicked at (\S+)\n((?s).+)`)
 	unparsed   = regexp.MustCompile(`\A\nE +File "(.*)", line (\d+)(?:\n.*)*?\nE +((?:Syntax|Indentation|Tab)Error: .*)`)
 	cutHere    = regexp.MustCompile(`\n\[labmesh: \d+ \w+ left out here\]\n.*`) // with the rest of a line
@@ -63,7 +64,7 @@ func Reason(message string) string {
 	}
 	text = inPhase.ReplaceAllString(text, "$1\nE ")
 	text = goBuilds.ReplaceAllString(cutHere.ReplaceAllString(text, ""), "")
-	for _, read := range []func(string) string{ofPytest, ofGroup, ofNotebook, ofTraceback, ofOthers, ofGo} {
+	for _, read := range []func(string) string{ofPytest, ofGroup, ofNotebook, ofDoctest, ofTraceback, ofOthers, ofGo} {
 		if reason := read(text); reason != "" {
 			return reason
 		}
@@ -141,6 +142,19 @@ func ofNotebook(text string) string {
 	return name
 }
 
+// ofDoctest compares what an example has printed or raised with what it should have.
+func ofDoctest(text string) string {
+	m := doctest.FindStringSubmatch(text)
+	if m == nil || !strings.Contains(text, ": DocTestFailure") {
+		return ""
+	}
+	shown := func(output string) string {
+		output = unindented(output)
+		return cmp.Or(ofTraceback(strings.Replace(output, traceback+"...\n", traceback, 1)), output)
+	}
+	return difference(shown(m[2]), shown(m[1]))
+}
+
 // ofTraceback reads the last traceback. In a message that begins with one, that is the last to which this one led: others are of
 // what failed later, or are quoted.
 func ofTraceback(text string) string {
@@ -165,11 +179,9 @@ func ofTraceback(text string) string {
 func ofOthers(text string) string {
 	if strings.HasPrefix(text, "pytest could not collect: ") || strings.HasPrefix(text, "pytest ended without running it: ") {
 		if said := refusal.FindAllStringSubmatch(text, -1); len(said) > 0 {
-			return strings.Join(said[len(said)-1][1:], "")
+			line, rest, _ := strings.Cut(strings.Join(said[len(said)-1][1:], ""), "\n")
+			return joined(line, strings.TrimSpace(rest))
 		}
-	}
-	if m := doctest.FindStringSubmatch(text); m != nil && strings.Contains(text, ": DocTestFailure") {
-		return difference(unindented(m[2]), unindented(m[1]))
 	}
 	if said := rustSays.FindStringSubmatch(text); said != nil {
 		return said[1] + " " + withValues(said[2])

@@ -24,8 +24,11 @@ func TestTheReasonIsTheLineThatSaysWhatWasWrong(t *testing.T) {
 		"a_test.go:9: \n    got 1\n--- FAIL: TestA (0.00s)":                                                          "a_test.go:9: got 1",
 		"--- FAIL: ExampleA (0.00s)\ngot:\nb\na\n\nwant (unordered):\na\nc\n":                                        `got "b", want "c"`,
 		"--- FAIL: ExampleA (0.00s)\ngot:\na\nb\nwant:\na\nc":                                                        `got "b", want "c"`,
-		"004     >>> 1+1\nExpected:\n    3\nGot nothing\n\na.py:4: DocTestFailure":                                   `got "", want "3"`,
-		"===\nWARNING: DATA RACE\nWrite at 0x1:\n  runtime.mapassign()\n    map.go:1 +0\n  m.F()\n    a.go:5 +0x3":   "a.go:5: data race",
+		">>> f()\nExpected:\n    Traceback (most recent call last):\n    ...\n    KeyError: 1\nGot:\n    Traceback (most recent call last):\n      File\n    OSError\n\na.py:4: DocTestFailure": `got "OSError", want "KeyError: 1"`,
+
+		"pytest could not collect: exit code 4\nERROR: while parsing this:\n\n  nope\n\nmore":                      "while parsing this: nope",
+		"004     >>> 1+1\nExpected:\n    3\nGot nothing\n\na.py:4: DocTestFailure":                                 `got "", want "3"`,
+		"===\nWARNING: DATA RACE\nWrite at 0x1:\n  runtime.mapassign()\n    map.go:1 +0\n  m.F()\n    a.go:5 +0x3": "a.go:5: data race",
 
 		"Traceback (most recent call last):\n  Fi\n[labmesh: 9 characters left out here]\nle a.py\nOSError: x":                   "OSError: x",
 		"Traceback (most recent call last):\n  a\nOSError: first\n\nTraceback (most recent call last):\n  b\nOSError: later":     "OSError: first",
