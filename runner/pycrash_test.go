@@ -110,3 +110,29 @@ func TestWhatEndsTheCollectionIsNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestAMessageKeepsThePlaceOfADeepStackAmongManyThreads(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	tree := map[string]string{"test_a.py": `import signal, threading, unittest
+def deep(n, then): return deep(n - 1, then) if n else then()
+def idles(): threading.Event().wait()
+def hangs(): idles()
+def crashes(): signal.raise_signal(signal.SIGSEGV)
+def thread(then): threading.Thread(target=deep, args=(50, then), daemon=True).start()
+class T(unittest.TestCase):
+    def setUp(self):
+        for _ in range(20): thread(idles)
+    def test_hangs(self): deep(50, hangs)
+    def test_crashes(self):
+        thread(crashes)
+        idles()
+`}
+	for _, framework := range []suite.Framework{suite.Unittest, suite.Pytest} {
+		cases := ids("test_a.py::T::test_crashes test_a.py::T::test_hangs")
+		c := runChunk(t, tree, suite.Config{Framework: framework, Cases: cases, CaseTimeout: 3})
+		c.want(t, cases[0], labmesh.TestCrashed, "line 5 in crashes\n")
+		c.want(t, cases[1], labmesh.TestTimeout, "line 4 in hangs\n")
+		c.want(t, cases[1], labmesh.TestTimeout, "line 10 in test_hangs\n")
+	}
+}

@@ -49,8 +49,15 @@ func (s *session) how(exit process.Exit, err error) string {
 	if why := nativeReason(printed); why != "" || exit.Signal != 0 || printed == "" || s.stopped != "" {
 		return ending(exit, nil) + afterColon(why)
 	}
-	last := strings.TrimSpace(printed[strings.LastIndexByte(printed, '\n')+1:]) // as where C has called exit
-	return ending(exit, nil) + "; the last line on stderr: " + tail(last, lastLineKept)
+	return ending(exit, nil) + "; the last line on stderr: " + lastLine(printed) // as where C has called exit
+}
+
+// lastLine is that of an output as a terminal shows it, or the one before the stacks with which it ends.
+func lastLine(printed string) string {
+	if dump := faulthandlerDump.FindStringSubmatchIndex(printed + "\n"); dump != nil {
+		printed = strings.TrimSpace(printed[:dump[2]])
+	}
+	return tail(strings.TrimSpace(printed[strings.LastIndexAny(printed, "\r\n")+1:]), lastLineKept)
 }
 
 func ending(exit process.Exit, err error) string {

@@ -2,15 +2,10 @@ package suite
 
 import (
 	"cmp"
-	"io"
-	"os"
 	"strings"
 
 	"github.com/labmesh/labmesh/output"
 )
-
-// stacksKept is how many bytes of stacks a message has.
-const stacksKept = 3000
 
 // failureEnds is the line with which plugin/labmesh_result.py ends a failure that it prints.
 var failureEnds = strings.Repeat("-", 70) + "\n"
@@ -72,29 +67,4 @@ func (o *testOutput) remains(stack string) remains {
 		r.stdout = strings.TrimSpace(o.stdout())
 	}
 	return r
-}
-
-// stackText is what faulthandler wrote, as a message has it.
-func (c *pyChunk) stackText(file string) string {
-	f, err := c.a.OpenShared(file, os.O_RDONLY)
-	if err != nil {
-		return ""
-	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, fileBytesMax))
-	if err != nil {
-		return ""
-	}
-	return ownFrames(string(data))
-}
-
-// ownFrames is the end of stacks, without the frames of the framework.
-func ownFrames(stacks string) string {
-	var b strings.Builder
-	for line := range strings.Lines(stacks) {
-		if !strings.Contains(line, "/_pytest/") && !strings.Contains(line, "/pluggy/") && !strings.Contains(line, "/"+ownDir+"/") && !strings.Contains(line, "<labmesh_hook>") {
-			b.WriteString(line)
-		}
-	}
-	return tail(strings.TrimSpace(b.String()), stacksKept)
 }

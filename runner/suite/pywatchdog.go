@@ -25,12 +25,13 @@ func (o *testOutput) watchdog(r remains) (timer string, dump remains) {
 	stderr := o.uncaptured()
 	for _, printed := range []string{o.stdout(), stderr} { // older versions write to the latter
 		if dump, ok := pytestTimeout(printed); ok {
+			dump.stacks = o.c.stacks(dump.stacks)
 			return "pytest-timeout", dump
 		}
 	}
 	for _, printed := range []string{r.stderr, stderr} { // pytest has it write past what it captures
 		if m := faulthandlerDump.FindStringSubmatch(printed + "\n"); m != nil {
-			r.stacks, r.stderr = ownFrames(m[1]), strings.TrimSpace(strings.TrimSuffix(r.stderr+"\n", m[0]))
+			r.stacks, r.stderr = o.c.stacks(m[1]), strings.TrimSpace(strings.TrimSuffix(r.stderr+"\n", m[0]))
 			return "faulthandler", r
 		}
 	}
@@ -60,6 +61,6 @@ func pytestTimeout(printed string) (r remains, ok bool) {
 			}
 		}
 	}
-	r.stacks = ownFrames(stacks.String())
+	r.stacks = stacks.String()
 	return r, r.stacks != ""
 }

@@ -1,0 +1,76 @@
+package suite
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// What a message has of the stacks of an interpreter.
+const (
+	stacksKept  = 3000 // bytes
+	innerFrames = 12   // of a deep one: where it is
+	outerFrames = 8    // and the test, above what unittest has below that
+)
+
+var (
+	dumpBegins     = regexp.MustCompile(`(?m)^(?:Timeout \(.*\)!|Fatal Python error: .*)\n+`)
+	frameworkFrame = regexp.MustCompile(`(?m)^.*(?:/_pytest/|/pluggy/|/` + ownDir + `/|<labmesh_hook>).*\n`)
+)
+
+// stackText is what faulthandler wrote, as a message has it.
+func (c *pyChunk) stackText(file string) string {
+	f, err := c.a.OpenShared(file, os.O_RDONLY)
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+	data, err := io.ReadAll(io.LimitReader(f, fileBytesMax))
+	if err != nil {
+		return ""
+	}
+	return c.stacks(string(data))
+}
+
+// stacks is the last dump of faulthandler in a text, without the frames of the framework. The thread that has crashed comes first,
+// then the one of the test, then as many others as there is room for.
+func (c *pyChunk) stacks(text string) string {
+	head := ""
+	if dumps := dumpBegins.FindAllStringIndex(text, -1); dumps != nil {
+		last := dumps[len(dumps)-1]
+		head, text = text[last[0]:last[1]], text[last[1]:]
+	}
+	threads := strings.Split(strings.TrimSpace(text), "\n\n")
+	main := ""
+	for _, stack := range threads { // the newest thread is first
+		if strings.HasPrefix(stack, "Thread ") || strings.HasPrefix(stack, "Current thread ") {
+			main = stack
+		}
+	}
+	rank := func(stack string) int {
+		return slices.Index([]bool{strings.HasPrefix(stack, "Current thread"), frameworkFrame.MatchString(stack + "\n"), stack == main, true}, true)
+	}
+	slices.SortStableFunc(threads, func(a, b string) int { return rank(a) - rank(b) })
+	kept := head
+	for i, stack := range threads {
+		stack = endsOfStack(c.dir.fromRoot(frameworkFrame.ReplaceAllString(stack+"\n", "")))
+		if i > 0 && len(kept)+len(stack) > stacksKept {
+			return kept + fmt.Sprintf("[labmesh: %d more left out]", len(threads)-i)
+		}
+		kept += stack + "\n"
+	}
+	return strings.TrimSpace(kept)
+}
+
+// endsOfStack is a stack without its middle, where it is deep.
+func endsOfStack(stack string) string {
+	lines := slices.Collect(strings.Lines(stack))
+	from, to := 1+innerFrames, len(lines)-outerFrames
+	if to <= from+1 {
+		return stack
+	}
+	return strings.Join(slices.Replace(lines, from, to, fmt.Sprintf("  ... %d frames\n", to-from)), "")
+}
