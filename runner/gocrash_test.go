@@ -1,9 +1,11 @@
 package runner_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/junit"
 	"github.com/labmesh/labmesh/runner/suite"
 )
 
@@ -80,6 +82,67 @@ func TestHangsBeforeItsSubtests(t *testing.T) { t.Run("waits", (*testing.T).Para
 	got.want(t, ".::TestWaits", labmesh.TestPassed, "")
 	got.want(t, ".::TestHangs", labmesh.TestTimeout, " [chan receive]:\nm.TestHangs.func2\n\ta_test.go:7\n\ngoroutine")
 	got.want(t, ".::TestHangsBeforeItsSubtests", labmesh.TestTimeout, "]:\nos/exec.(*Cmd).Run\n")
+}
+
+func TestAGoTestThatHasSaidMuchKeepsTheReasonAndPlaceOfItsEnd(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	b := newBed(t)
+	for name, one := range map[string]struct {
+		end     string
+		timeout float64
+		arg     string
+		verdict labmesh.TestVerdict
+		reason  string
+	}{
+		"a panic":      {"deep(200, panics)", 0, "-v", labmesh.TestCrashed, "panic: boom"},
+		"a goroutine":  {"go deep(200, panics); select {}", 0, "-v", labmesh.TestCrashed, "panic: boom"},
+		"a deadlock":   {"deep(200, hangs)", 60, "-v", labmesh.TestCrashed, "all goroutines are asleep"},
+		"Go's timeout": {"deep(200, hangs)", 0, "-timeout=3s", labmesh.TestTimeout, "test timed out after 3s"},
+		"our timeout":  {"go time.Sleep(time.Hour); deep(200, hangs)", 3, "-v", labmesh.TestTimeout, "its timeout of 3 s"},
+	} {
+		a := b.attempt(t, map[string]string{"go.mod": "module m\n", "a_test.go": `package m
+import ("testing"; "time")
+var _ = time.Sleep
+func deep(n int, then func()) { if n == 0 { then() } else { deep(n-1, then) } }
+func panics() { panic("boom") }
+func hangs() { <-make(chan int) }
+func TestA(t *testing.T) {
+	for i := 0; i < 100; i++ { go deep(30, func() { select {} }) }
+	for i := 0; i < 1000; i++ { t.Log("step", i) }
+	` + one.end + `
+}
+`}, suite.Config{Framework: suite.Go, Cases: ids(".::TestA"), CaseTimeout: one.timeout, Args: ids(one.arg)})
+		got := b.run(t, a).cases[".::TestA"]
+		at := strings.Contains(got.Message, "\nm.panics(") || strings.Contains(got.Message, "\nm.hangs\n")
+		if got.Verdict != one.verdict || !strings.Contains(junit.Reason(got.Message), one.reason) || !at {
+			t.Errorf("%s: %s\n%s", name, got.Verdict, got.Message)
+		}
+	}
+}
+
+func TestAPanicOrRaceAmidMuchOutputIsTheReason(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	const source = `package p
+import ("fmt"; "testing")
+func deep(n int, then func()) { if n == 0 { then() } else { deep(n-1, then) } }
+func shout() { for i := 0; i < 2000; i++ { fmt.Println("step", i) } }
+`
+	got := runChunk(t, map[string]string{
+		"go.mod":         "module m\n",
+		"main/a_test.go": source + `func TestMain(*testing.M) { shout(); deep(200, func() { panic("boom") }) }` + "\nfunc TestA(*testing.T) {}",
+		"race/a_test.go": source + `func TestA(t *testing.T) {
+	shout()
+	fmt.Print("==================\nWARNING: DATA RACE\nWrite at 0x1 by goroutine 7:\n  p.f()\n      a.go:3 +0x1\n\n")
+	fmt.Print("Previous read at 0x1 by goroutine 8:\n  p.g()\n      a.go:9 +0x1\n==================\n")
+	shout()
+	t.Fail()
+}`,
+	}, suite.Config{Framework: suite.Go, Cases: ids("./main::TestA ./race::TestA")})
+	got.says(t, "./main::TestA", "panic: boom")
+	got.says(t, "./race::TestA", "a.go:3: data race")
+	got.want(t, "./race::TestA", labmesh.TestFailed, "a.go:9")
 }
 
 // besideOneThatEnded is a package in which TestA ends by one statement, and TestB then goes on with another. Go tells of the end of

@@ -14,8 +14,7 @@ import (
 // crashed names the test that ended its program.
 func (s *goSession) crashed(top string, exit process.Exit, err error) {
 	t := s.tests[top]
-	text := t.text()
-	rest := s.said.all()
+	text, rest := t.ofDeath(s.c.a.Secrets), s.said.all(s.c.a.Secrets)
 	v := verdict{file: s.dirOf, name: top, verdict: labmesh.TestCrashed, seconds: max(s.said.at.Sub(t.began).Seconds(), 0), log: span(output.Stdout, t.from, s.c.log.at),
 		message: fmt.Sprintf("crashed while running %s: %s\n%s", top, goEnding(exit, err, text+"\n"+rest)+t.within(&s.said.last), text+rest)}
 	if strings.Contains(text+rest, "panic: test timed out after ") {
@@ -81,7 +80,7 @@ func (s *goSession) endedByEarlier(names []string) bool {
 func (s *goSession) printedBy(names []string) string {
 	var printed strings.Builder
 	for _, name := range names {
-		printed.WriteString(s.tests[name].text())
+		printed.WriteString(s.tests[name].ofDeath(s.c.a.Secrets))
 	}
-	return printed.String() + s.said.all()
+	return printed.String() + s.said.all(s.c.a.Secrets)
 }

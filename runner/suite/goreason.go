@@ -21,13 +21,15 @@ var (
 
 // goText is what a test has printed.
 type goText struct {
-	keepEnds
+	goPrinted
 	failure keepEnds // its first call of t.Error or t.Fatal, where Go tells that
 	within  bool     // more of that may follow
+	race    goRace
 }
 
 func (t *goText) take(e goEvent) {
 	t.add(e.Output)
+	t.race.add(e.Output)
 	begins := e.OutputType == "error" && len(t.failure.head) == 0 && goLogged.MatchString(e.Output) // binary output may have Go's mark too
 	if t.within = begins || t.within && e.OutputType == "error-continue"; t.within {
 		t.failure.add(e.Output)
@@ -38,6 +40,9 @@ func (t *goText) take(e goEvent) {
 func (t *goText) message(s *goSources, dir string, secrets map[string]string) string {
 	hide := output.NewRedactor(secrets)
 	text, failure := strings.TrimSpace(hide.String(t.String())), strings.TrimSpace(hide.String(t.failure.String()))
+	if len(text) > wholeWithin && t.race.report != nil {
+		text += "\n\n" + t.race.accesses() // where a cut leaves it
+	}
 	if goReset.MatchString(text) {
 		text, failure = goColour.ReplaceAllString(text, ""), goColour.ReplaceAllString(failure, "")
 	}

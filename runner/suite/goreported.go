@@ -11,7 +11,7 @@ import (
 type goReported struct {
 	test  string
 	ended bool // Go has told of that since
-	after keepEnds
+	after goPrinted
 }
 
 var (
@@ -49,11 +49,11 @@ func (r *goReported) endsBy(e goEvent) bool {
 }
 
 // ofOthers is what was printed after a test that has ended.
-func (r *goReported) ofOthers() string {
+func (r *goReported) ofOthers(secrets map[string]string) string {
 	if !r.ended {
 		return ""
 	}
-	return r.after.String()
+	return r.after.ofDeath(secrets)
 }
 
 // strayPanic reports whether that has a panic which is not the test's own: of Go's timeout, or of a goroutine that some test has started.

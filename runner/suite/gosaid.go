@@ -13,7 +13,7 @@ import (
 
 // goSaid is what one run of `go test` printed outside of tests.
 type goSaid struct {
-	text   keepEnds             // since the last package ended
+	text   goPrinted            // since the last package ended
 	builds map[string]*keepEnds // by import path: what the compiler said
 	failed map[string]string    // by import path: why the package failed
 	none   bool                 // the package had no test to run
@@ -24,19 +24,17 @@ type goSaid struct {
 	last   goReported
 }
 
-const raceLine = "WARNING: DATA RACE\n"
-
 // crashLine is how the runtime, or Go, begins to say that a program has died.
 var crashLine = regexp.MustCompile(`^(panic: |fatal error: |signal: |SIG[A-Z]+: |\*\*\* Test (killed|I/O incomplete))`)
 
 // fail takes the event that a package failed.
-func (s *goSaid) fail(e goEvent) {
-	why := s.text.String() + e.Output
+func (s *goSaid) fail(e goEvent, secrets map[string]string) {
+	why := s.text.ofDeath(secrets) + e.Output
 	if b := s.builds[e.FailedBuild]; b != nil {
 		why = b.String() + withoutC(b.String()) + "[build failed]\n" // as Go ends what it says; suite/verdicts.go reads that
 	}
 	s.failed[e.Package], s.at = why, e.Time
-	s.text = keepEnds{}
+	s.text = goPrinted{}
 }
 
 // unbuilt is all that Go before 1.24 says among its events of a package that does not build.
@@ -74,8 +72,8 @@ func (s *goSaid) why() string {
 }
 
 // all is everything that was printed.
-func (s *goSaid) all() string {
-	return s.last.ofOthers() + s.text.String() + strings.Join(slices.Sorted(maps.Values(s.failed)), "")
+func (s *goSaid) all(secrets map[string]string) string {
+	return s.last.ofOthers(secrets) + s.text.String() + strings.Join(slices.Sorted(maps.Values(s.failed)), "")
 }
 
 // textOf is the text of one name, which may be new.

@@ -131,10 +131,10 @@ func (s *goSession) ofPackage(e goEvent) {
 		s.clean = s.clean || e.Output == "PASS\n" || e.Output == "FAIL\n"
 	case "fail":
 		s.over, s.said.left = true, false
-		s.said.fail(e)
+		s.said.fail(e, s.c.a.Secrets)
 	case "pass", "skip":
 		s.over, s.passed = true, true
-		s.said.text = keepEnds{}
+		s.said.text = goPrinted{}
 		s.release()
 	}
 }
@@ -189,7 +189,7 @@ func (s *goSession) end(t *goTest, top string, e goEvent) {
 	if k := t.texts[e.Test]; k != nil && e.Action != "pass" {
 		switch dir := filepath.Join(s.c.a.Work(), filepath.FromSlash(s.dirOf)); {
 		case t.panics:
-			v.message = strings.TrimSpace(k.String())
+			v.message = strings.TrimSpace(k.ofDeath(s.c.a.Secrets))
 		case e.Action == "skip":
 			v.message = k.whySkipped(s.c.sources, dir, s.c.a.Secrets)
 		default:

@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/process"
 )
 
@@ -14,6 +15,7 @@ import (
 const (
 	dumpBytesMax = 8 << 20
 	stacksMax    = 4
+	stackLeast   = 500 // bytes that each has
 )
 
 // errQuit has a test program print its goroutines as it ends. Go itself outlives the signal, and passes that on.
@@ -40,11 +42,15 @@ func (h *goHang) add(output string) {
 	}
 }
 
-// stacks are those that say most: of the test, of others that run, then of other code in test files. Tests that wait for their turn are left out.
-func (h *goHang) stacks() string {
+// roomAfter is how many bytes a message has for stacks after a text. Where it is cut, its last two thirds stay.
+func roomAfter(text string) int { return max(wholeWithin-len(text), labmesh.CaseMessageBytesMax/2) }
+
+// telling are the stacks of a program that hangs which say most: of a test, of others that run, then of other code in test files.
+// Tests that wait for their turn are left out. They have about so many bytes.
+func telling(dump, test string, room int) string {
 	var own, tests, others []string
 	seen := map[string]bool{}
-	for block := range strings.SplitSeq(h.dump.String(), "\n\n") {
+	for block := range strings.SplitSeq(dump, "\n\n") {
 		head := goroutineLine.FindStringSubmatch(block)
 		if head == nil || strings.Contains(block, "\ntesting.(*T).Parallel(") || strings.Contains(block, "\ntesting.(*T).Run(") {
 			continue
@@ -55,7 +61,7 @@ func (h *goHang) stacks() string {
 		}
 		seen[frames] = true
 		runs := strings.Contains(block, "\ntesting.tRunner(")
-		named := strings.Contains(frames, "."+h.test+"\n") || strings.Contains(frames, "."+h.test+".func")
+		named := strings.Contains(frames, "."+test+"\n") || strings.Contains(frames, "."+test+".func")
 		switch stack := head[1] + head[2] + frames; {
 		case runs && named, head[1] == "goroutine 1 " && !strings.Contains(block, "\ntesting.runTests("):
 			own = append(own, stack)
@@ -66,7 +72,12 @@ func (h *goHang) stacks() string {
 		}
 	}
 	all := slices.Concat(own, tests, others)
-	return strings.Join(all[:min(len(all), stacksMax)], "\n\n")
+	all = all[:min(len(all), stacksMax)]
+	for i := range all { // each has what the others leave, or half of the room that is left
+		all[i] = endsOf(all[i], max(room-len(strings.Join(all[i+1:], "")), room/2, stackLeast), 2)
+		room -= len(all[i])
+	}
+	return strings.Join(all, "\n\n")
 }
 
 // framesOf are the calls in the stack of a goroutine, without those of the runtime and of package testing, and without what the

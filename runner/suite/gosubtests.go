@@ -141,6 +141,19 @@ func (t *goTest) text() string {
 	return all.String()
 }
 
+// ofDeath is the same where their program has died. The report of that comes last.
+func (t *goTest) ofDeath(secrets map[string]string) string {
+	var others, reports string
+	for _, name := range slices.Sorted(maps.Keys(t.texts)) {
+		if k := t.texts[name]; k.stacks {
+			reports += k.ofDeath(secrets)
+		} else {
+			others += k.String()
+		}
+	}
+	return others + reports
+}
+
 // panicked is the subtest that a panic of the test seems to come from, where that has said nothing; else nil. Go ends it
 // and then those around it, and prints the panic after the last.
 func (t *goTest) panicked(top string) (sub *verdict) {

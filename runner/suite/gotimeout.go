@@ -128,7 +128,7 @@ func (s *goSession) hung() {
 		return
 	}
 	v, top := s.late.verdict, s.late.test
-	v.message = strings.TrimSpace(strings.TrimSpace(v.message) + "\n" + s.late.stacks())
+	v.message = strings.TrimSpace(strings.TrimSpace(v.message) + "\n" + telling(s.late.dump.String(), top, roomAfter(v.message)))
 	switch {
 	case top != "":
 		s.finish(s.tests[top], top, v)

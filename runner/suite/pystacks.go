@@ -9,12 +9,8 @@ import (
 	"strings"
 )
 
-// What a message has of the stacks of an interpreter.
-const (
-	stacksKept  = 3000 // bytes
-	innerFrames = 12   // of a deep one: where it is
-	outerFrames = 8    // and the test, above what unittest has below that
-)
+// Bytes that a message has of the stacks of an interpreter, and of one.
+const stacksKept, stackKept = 3000, 2200
 
 var (
 	dumpBegins     = regexp.MustCompile(`(?m)^(?:Timeout \(.*\)!|Fatal Python error: .*)\n+`)
@@ -56,21 +52,11 @@ func (c *pyChunk) stacks(text string) string {
 	slices.SortStableFunc(threads, func(a, b string) int { return rank(a) - rank(b) })
 	kept := head
 	for i, stack := range threads {
-		stack = endsOfStack(c.dir.fromRoot(frameworkFrame.ReplaceAllString(stack+"\n", "")))
+		stack = endsOf(c.dir.fromRoot(frameworkFrame.ReplaceAllString(stack+"\n", "")), stackKept, outerLines)
 		if i > 0 && len(kept)+len(stack) > stacksKept {
 			return kept + fmt.Sprintf("[labmesh: %d more left out]", len(threads)-i)
 		}
 		kept += stack + "\n"
 	}
 	return strings.TrimSpace(kept)
-}
-
-// endsOfStack is a stack without its middle, where it is deep.
-func endsOfStack(stack string) string {
-	lines := slices.Collect(strings.Lines(stack))
-	from, to := 1+innerFrames, len(lines)-outerFrames
-	if to <= from+1 {
-		return stack
-	}
-	return strings.Join(slices.Replace(lines, from, to, fmt.Sprintf("  ... %d frames\n", to-from)), "")
 }

@@ -129,8 +129,17 @@ func TestTheStackOfAGoroutineWithLabelsIsShown(t *testing.T) {
 	const head = "goroutine 7 [sleep] {job: load}:\n"
 	h := goHang{test: "TestA"}
 	h.add("SIGQUIT: quit\n\n" + strings.Replace(head, "[", "gp=0x1 m=nil [", 1) + "m.TestA(0x1)\n\t/m/a_test.go:4 +0xf\ntesting.tRunner(0x1)\n\t/go/src/testing/testing.go:9 +0xf\n")
-	if got := h.stacks(); got != head+"m.TestA\n\t/m/a_test.go:4" {
+	if got := telling(h.dump.String(), h.test, 1000); got != head+"m.TestA\n\t/m/a_test.go:4" {
 		t.Errorf("%q", got)
+	}
+}
+
+func TestADeepStackLeavesRoomForTheNext(t *testing.T) {
+	t.Parallel()
+	deep := "goroutine 7 [select]:\nm.waits()\n\ta.go:1\n" + strings.Repeat("m.deep()\n\ta.go:2\n", 500) + "m.TestA()\n\ta_test.go:3\ntesting.tRunner()\n\ttesting.go:4\n"
+	got := telling(deep+"\ngoroutine 8 [sleep]:\nm.spec()\n\ta_test.go:5\n", "TestA", 1000)
+	if len(got) > 1100 || !strings.Contains(got, "m.waits\n") || !strings.Contains(got, "m.TestA\n") || !strings.Contains(got, "m.spec\n") {
+		t.Error(got)
 	}
 }
 

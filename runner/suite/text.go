@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -65,6 +66,23 @@ func fit(message string, most int, secrets map[string]string) string {
 		note += clipName(down) + "\n"
 	}
 	return clipWith(message, note, most)
+}
+
+// outerLines is how many at the end of a stack name its test, above the framework.
+const outerLines = 8
+
+// endsOf is a text of about so many bytes: its last lines, and as many of its first as there is room for, one at least.
+func endsOf(text string, most, last int) string {
+	lines := slices.Collect(strings.Lines(text))
+	to := max(len(lines)-last, 0)
+	from, size := 0, len(strings.Join(lines[to:], ""))
+	for ; from < to && (from == 0 || size+len(lines[from]) <= most); from++ {
+		size += len(lines[from])
+	}
+	if from+1 >= to {
+		return text
+	}
+	return strings.Join(slices.Replace(lines, from, to, fmt.Sprintf("\t... %d lines left out\n", to-from)), "")
 }
 
 // hideIn is properties without secrets. They are hidden before they are encoded, which might change them.
