@@ -118,7 +118,7 @@ func TestAMessageKeepsThePlaceOfADeepStackAmongManyThreads(t *testing.T) {
 def deep(n, then): return deep(n - 1, then) if n else then()
 def idles(): threading.Event().wait()
 def hangs(): idles()
-def crashes(): signal.raise_signal(signal.SIGSEGV)
+def crashes(): signal.pthread_kill(threading.get_ident(), signal.SIGSEGV)
 def thread(then): threading.Thread(target=deep, args=(50, then), daemon=True).start()
 class T(unittest.TestCase):
     def setUp(self):
