@@ -12,15 +12,19 @@ type goRace struct {
 
 func (r *goRace) add(line string) {
 	const most = 256 << 10
-	if r.over = r.over || r.report != nil && (strings.HasPrefix(line, "==========") || len(r.report) > most); !r.over && (r.report != nil || line == raceLine) {
+	switch {
+	case r.over || r.report == nil && line != raceLine:
+	case strings.HasPrefix(line, "==========") || len(r.report) > most:
+		r.over = true
+	default:
 		r.report = append(r.report, line...)
 	}
 }
 
 // accesses is the report down to the innermost calls of the two accesses.
-func (r *goRace) accesses() string {
+func (r *goRace) accesses(hide func(string) string) string {
 	const each = 700 // bytes
-	first, rest, _ := strings.Cut(string(r.report), "\n\n")
+	first, rest, _ := strings.Cut(hide(string(r.report)), "\n\n")
 	second, _, _ := strings.Cut(rest, "\n\n")
 	return endsOf(first+"\n", each, 0) + "\n" + endsOf(second, each, 0)
 }

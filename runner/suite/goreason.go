@@ -41,7 +41,7 @@ func (t *goText) message(s *goSources, dir string, secrets map[string]string) st
 	hide := output.NewRedactor(secrets)
 	text, failure := strings.TrimSpace(hide.String(t.String())), strings.TrimSpace(hide.String(t.failure.String()))
 	if len(text) > wholeWithin && t.race.report != nil {
-		text += "\n\n" + t.race.accesses() // where a cut leaves it
+		text += "\n\n" + t.race.accesses(hide.String) // where a cut leaves it
 	}
 	if goReset.MatchString(text) {
 		text, failure = goColour.ReplaceAllString(text, ""), goColour.ReplaceAllString(failure, "")

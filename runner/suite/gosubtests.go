@@ -143,15 +143,15 @@ func (t *goTest) text() string {
 
 // ofDeath is the same where their program has died. The report of that comes last.
 func (t *goTest) ofDeath(secrets map[string]string) string {
-	var others, reports string
+	var others, reports strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(t.texts)) {
 		if k := t.texts[name]; k.stacks {
-			reports += k.ofDeath(secrets)
+			reports.WriteString(k.ofDeath(secrets))
 		} else {
-			others += k.String()
+			others.WriteString(k.String())
 		}
 	}
-	return others + reports
+	return others.String() + reports.String()
 }
 
 // panicked is the subtest that a panic of the test seems to come from, where that has said nothing; else nil. Go ends it

@@ -47,7 +47,15 @@ func (c *pyChunk) stacks(text string) string {
 		}
 	}
 	rank := func(stack string) int {
-		return slices.Index([]bool{strings.HasPrefix(stack, "Current thread"), frameworkFrame.MatchString(stack + "\n"), stack == main, true}, true)
+		switch {
+		case strings.HasPrefix(stack, "Current thread"):
+			return 0
+		case frameworkFrame.MatchString(stack + "\n"):
+			return 1
+		case stack == main: // faulthandler lists 100 frames, and those of the framework may be below
+			return 2
+		}
+		return 3
 	}
 	slices.SortStableFunc(threads, func(a, b string) int { return rank(a) - rank(b) })
 	kept := head

@@ -16,7 +16,7 @@ from labmesh_times import Stopwatch
 # How verdicts rank: what comes later in a test makes one worse, never better.
 RANKS = ("passed", "skipped", "xfailed", "error", "failed")
 UNEXPECTED = "unexpected success: it is marked as an expected failure, and passed"
-RULE = "-" * 70 + "\n"  # pycaptured.go takes what follows it for the output of tests
+RULE = "-" * 70 + "\n"  # pyremains.go takes what follows it for the output of tests
 
 
 class Result(unittest.TextTestResult):
