@@ -40,8 +40,8 @@ func line(text string, most int) string {
 	return text
 }
 
-// excerpt is the end of a text, or its top, in so many lines and bytes of HTML. It says how many lines are missing.
-func excerpt(text string, top bool, lines, most int) string {
+// within is the end of a text, or its top, in so many lines and bytes of HTML. It says how many lines are missing.
+func within(text string, top bool, lines, most int) string {
 	all := strings.Split(strings.Trim(clean(text), "\n"), "\n")
 	if !top {
 		slices.Reverse(all)

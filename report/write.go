@@ -25,6 +25,7 @@ const (
 // size is how much a report says.
 type size struct {
 	all           int // bytes
+	whole         int // lines of a message that is shown whole
 	lines, detail int // of a message: lines, and bytes
 	names         int // of tests that show the same
 }
@@ -32,13 +33,13 @@ type size struct {
 // Markdown is the run for a build server, a comment or an issue.
 func (r *Run) Markdown() string {
 	head := "### " + r.Verdict() + "\n\n"
-	return head + r.body(size{all: MarkdownMax - len(head), lines: 30, detail: 3000, names: 20})
+	return head + r.body(size{all: MarkdownMax - len(head), whole: FailureLines, lines: 2 * FailureLines, detail: 5000, names: 20})
 }
 
 // Page is the run as one file that needs no other.
 func (r *Run) Page() []byte {
 	top := pageTop(r.Verdict(), r.OK)
-	return []byte(top + r.body(size{all: PageMax - len(top) - len(pageEnd), lines: 400, detail: 32 << 10, names: 2000}) + pageEnd)
+	return []byte(top + r.body(size{all: PageMax - len(top) - len(pageEnd), whole: 400, lines: 400, detail: 32 << 10, names: 2000}) + pageEnd)
 }
 
 // shown is a fault cut to its size.
@@ -58,7 +59,10 @@ func (f *fault) shown(s size) shown {
 		Name: line(first.Case.ID, nameMax), Reason: line(f.Reason, reasonMax), Verdict: first.Verdict, Task: last.Task, Others: len(f.Cases) - 1,
 	}
 	if s.lines > 0 {
-		out.Message = excerpt(last.Message, first.Verdict == labmesh.TestCrashed || first.Verdict == labmesh.TestTimeout, s.lines, s.detail)
+		if out.Message = last.Message; strings.Count(out.Message, "\n") >= s.whole {
+			out.Message = Excerpt(clean(out.Message), first.Case.Name, last.Verdict)
+		}
+		out.Message = within(out.Message, first.Verdict == labmesh.TestCrashed || first.Verdict == labmesh.TestTimeout, s.lines, s.detail)
 	}
 	if out.Name == "" {
 		out.Name = "the suite"
@@ -72,7 +76,7 @@ func (f *fault) shown(s size) shown {
 
 // body is all but the verdict. Each failure has a line as long as half of the room lasts, and the first have all that they say.
 func (r *Run) body(s size) string {
-	about := aboutHTML(line(r.Name, nameMax), line(r.Numbers, reasonMax), excerpt(r.Text, true, textLinesMax, textMax))
+	about := aboutHTML(line(r.Name, nameMax), line(r.Numbers, reasonMax), within(r.Text, true, textLinesMax, textMax))
 	slowest, slower := r.slowest()
 	times := flakyHTML(r.flaky()) + slowerHTML(slower) + slowestHTML(r.noun(), slowest)
 	room := s.all - len(about) - len(times) - leftMax

@@ -38,7 +38,7 @@ func annotateBuild(a *app, run *report.Run) error {
 	cmd := osexec.CommandContext(ctx, agent, "annotate", "--style", style, "--context", fmt.Sprintf("labmesh-%x", id[:8]))
 	cmd.Stdin = strings.NewReader(run.Markdown())
 	if said, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("buildkite-agent annotate: %w %s", err, printable(lastLines(strings.TrimSpace(string(said)), 1)))
+		return fmt.Errorf("buildkite-agent annotate: %w %s", err, printable(report.LastLines(strings.TrimSpace(string(said)), 1)))
 	}
 	return nil
 }

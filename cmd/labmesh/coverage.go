@@ -17,6 +17,7 @@ import (
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/client"
+	"github.com/labmesh/labmesh/report"
 	"github.com/labmesh/labmesh/suite/cover"
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
@@ -110,14 +111,14 @@ func mergeCoverage(ctx context.Context, python string, data []string, asked pyAs
 	if err := cmd.Run(); ctx.Err() != nil && err != nil {
 		return "", 0, 0, errors.New("interrupted before the reports were written")
 	} else if err != nil {
-		return out.String(), 0, 0, fmt.Errorf("merge it: %w: %s", err, lastLines(strings.TrimSpace(errs.String()), failureLines))
+		return out.String(), 0, 0, fmt.Errorf("merge it: %w: %s", err, report.LastLines(strings.TrimSpace(errs.String()), report.FailureLines))
 	}
 	text, last := cutLast(strings.TrimSpace(out.String()))
 	if _, err = fmt.Sscan(last, &total, &missed); err != nil {
 		return text, 0, 0, fmt.Errorf("read its total: %w: %s", err, errs.String())
 	}
 	if words := strings.TrimSpace(errs.String()); words != "" {
-		err = errors.New(lastLines(words, failureLines))
+		err = errors.New(report.LastLines(words, report.FailureLines))
 	}
 	return text, total, missed, err
 }

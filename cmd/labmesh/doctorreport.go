@@ -21,6 +21,7 @@ import (
 	"github.com/labmesh/labmesh/client"
 	"github.com/labmesh/labmesh/cmd/internal/cli"
 	"github.com/labmesh/labmesh/cmd/labmesh/service"
+	"github.com/labmesh/labmesh/report"
 )
 
 // Limits on each section of a bug report.
@@ -182,7 +183,7 @@ func (r *bugReport) files(context.Context) (string, error) {
 // log is the end of what the node logged as a service: to a file under launchd, to the journal under systemd.
 func (r *bugReport) log(ctx context.Context) (string, error) {
 	if text, err := fileEnd(filepath.Join(r.dir, "labmesh.log")); !errors.Is(err, fs.ErrNotExist) {
-		return lastLines(text, sectionLinesMax), err
+		return report.LastLines(text, sectionLinesMax), err
 	}
 	unit := "--user-unit="
 	if r.dir == client.MachineDataDir {

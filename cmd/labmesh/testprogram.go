@@ -14,14 +14,14 @@ import (
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/api"
 	"github.com/labmesh/labmesh/client"
+	"github.com/labmesh/labmesh/report"
 	"github.com/labmesh/labmesh/suite"
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
 
 // Limits of tests that are programs.
 const (
-	fetchersMax   = 8  // results asked for at the same time
-	failureLines  = 40 // of a failure's output that are shown
+	fetchersMax   = 8 // results asked for at the same time
 	cancelersMax  = 8
 	testNameChars = api.NameCharsMax
 )
@@ -181,7 +181,7 @@ func printTests(a *app, tests []api.TaskDetail, failed int) error {
 			printable(string(t.Name)), t.Status, orElse(string(t.Worker), "no worker"), t.ID, printable(string(t.Error)))))
 		for _, text := range []string{r.Stdout, r.Stderr} {
 			if text = strings.TrimSpace(text); text != "" {
-				fmt.Fprintln(a.out, lastLines(text, failureLines))
+				fmt.Fprintln(a.out, report.LastLines(text, report.FailureLines))
 			}
 		}
 	}
@@ -199,12 +199,4 @@ func printTests(a *app, tests []api.TaskDetail, failed int) error {
 	}
 	_, err := fmt.Fprintln(a.out, a.paint(a.out, colour, summary))
 	return err
-}
-
-func lastLines(text string, most int) string {
-	lines := strings.Split(text, "\n")
-	if len(lines) <= most {
-		return text
-	}
-	return fmt.Sprintf("… %d lines above\n%s", len(lines)-most, strings.Join(lines[len(lines)-most:], "\n"))
 }

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/labmesh/labmesh/junit"
+	"github.com/labmesh/labmesh/report"
 	"github.com/labmesh/labmesh/suite"
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
@@ -119,7 +120,7 @@ func (p *page) details(faults []suite.Fault) {
 		}
 		p.line(p.a.paint(p.a.out, bold, fmt.Sprintf("--- %s%s: %s (%.2fs on %s%s; labmesh logs %s)", printable(first.Case.ID), more, first.Verdict, last.Seconds, printable(where), tries, last.Task)))
 		if text := strings.TrimSpace(last.Message); text != "" {
-			p.line(excerpt(harmless(text), first.Case.Name, last.Verdict))
+			p.line(report.Excerpt(harmless(text), first.Case.Name, last.Verdict))
 		}
 		if files := attachments(last); p.hints.brings && len(files) > 0 {
 			p.line("attached: " + printable(strings.Join(files, ", ")))
@@ -152,7 +153,7 @@ func (p *page) uncollected(faults []suite.Fault) {
 			more = " and " + english.Plural(n, "other", "others")
 		}
 		p.line(p.a.paint(p.a.out, bold, fmt.Sprintf("--- %s%s: its tests could not be collected", printable(orElse(first.Case.ID, "the suite")), more)))
-		p.line(lastLines(harmless(strings.TrimSpace(first.Last().Message)), failureLines))
+		p.line(report.LastLines(harmless(strings.TrimSpace(first.Last().Message)), report.FailureLines))
 		p.hint(first.Last().Message)
 	}
 }

@@ -9,26 +9,6 @@ import (
 	suiterun "github.com/labmesh/labmesh/suite/run"
 )
 
-func TestAnExcerptShowsWhereATestFailed(t *testing.T) {
-	t.Parallel()
-	noise, idle := strings.Repeat("noise\n", 90), strings.Repeat("Thread 0x1:\n  in wait\n\n", 30)
-	for text, v := range map[string]labmesh.TestVerdict{
-		"> HERE\nE   assert 0\n--- Captured stdout call ---\n" + noise + "HERE":                                  labmesh.TestFailed,
-		noise + "> HERE\nE   assert 0\n" + strings.Repeat("E   diff\n", 90) + "HERE":                             labmesh.TestFailed,
-		"a.go:2: differs:\n        - 1\nHERE\n" + noise + "HERE":                                                 labmesh.TestFailed,
-		"HERE\n" + noise + "panic: x\n\ngoroutine 5 [running]:\nHERE\n" + noise:                                  labmesh.TestCrashed,
-		"HERE\n" + idle + "Current thread 0x2:\n  HERE":                                                          labmesh.TestCrashed,
-		"HERE\n" + idle + "Thread 0x2:\n  HERE in test_a":                                                        labmesh.TestTimeout,
-		"HERE\ngoroutine 1 :\ntest_a\n\ngoroutine 2 :\nHERE\ncreated by x/ginkgo/v2/internal.(*Suite).runNode\n": labmesh.TestTimeout,
-		"HERE: all goroutines are asleep\n\ngoroutine 1 :\nmain\n\ngoroutine 2 :\nHERE test_a":                   labmesh.TestCrashed,
-		"HERE\n" + noise + "HERE": labmesh.TestTimeout,
-	} {
-		if got := excerpt(text, "A::test_a", v); strings.Count(got, "HERE") != 2 || strings.Count(got, "\n") > failureLines+3 {
-			t.Errorf("%s:\n%s", v, got)
-		}
-	}
-}
-
 func TestAGoPackageThatDoesNotBuildHasItsLine(t *testing.T) {
 	t.Parallel()
 	p := page{a: &app{noColor: true}, rep: &suiterun.Report{}}

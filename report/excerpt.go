@@ -1,4 +1,4 @@
-package main
+package report
 
 import (
 	"fmt"
@@ -10,8 +10,9 @@ import (
 	"github.com/labmesh/labmesh/junit"
 )
 
-// Lines of a failure that are shown, besides failureLines.
+// Lines of a failure that are shown.
 const (
+	FailureLines = 40
 	stackLines   = 16 // of a crash or a timeout: where it was is at the top
 	contextLines = 10 // before a reason or a stack, and of each stream that pytest has captured
 )
@@ -21,14 +22,14 @@ var stackBegins = regexp.MustCompile(`\n(goroutine \d+ |(Current thread|Thread) 
 // ginkgoSpec ends the stack of a spec. The test that runs it only waits.
 var ginkgoSpec = regexp.MustCompile(`\ncreated by \S+/ginkgo/\S+\.runNode\n`)
 
-// excerpt is the part of a test's message that says most: what the test has printed must not push out where it failed.
-func excerpt(text, test string, v labmesh.TestVerdict) string {
+// Excerpt is the part of a test's message that says most: what the test has printed must not push out where it failed.
+func Excerpt(text, test string, v labmesh.TestVerdict) string {
 	const captured = "\n--- Captured "
 	parts := strings.Split(text, captured)
 	switch {
 	case v == labmesh.TestCrashed || v == labmesh.TestTimeout:
 		parts[0] = withOneStack(parts[0], test, v)
-	case strings.Count(text, "\n") < failureLines:
+	case strings.Count(text, "\n") < FailureLines:
 		return text
 	default:
 		parts[0] = aroundReason(parts[0], junit.Reason(text))
@@ -47,18 +48,18 @@ func aroundReason(text, reason string) string {
 			at = i
 		}
 	}
-	end := max(at-contextLines, 0) + failureLines
+	end := max(at-contextLines, 0) + FailureLines
 	if at < 0 || end >= len(lines)-1 {
-		return lastLines(text, failureLines)
+		return LastLines(text, FailureLines)
 	}
-	return fmt.Sprintf("%s\n… %d lines more\n%s", lastLines(strings.Join(lines[:end], "\n"), failureLines), len(lines)-1-end, lines[len(lines)-1])
+	return fmt.Sprintf("%s\n… %d lines more\n%s", LastLines(strings.Join(lines[:end], "\n"), FailureLines), len(lines)-1-end, lines[len(lines)-1])
 }
 
 // withOneStack keeps the stack of the thread that crashed, or in which a test hangs.
 func withOneStack(text, test string, v labmesh.TestVerdict) string {
 	first := stackBegins.FindStringIndex(text)
 	if first == nil {
-		return firstAndLast(text, failureLines)
+		return firstAndLast(text, FailureLines)
 	}
 	function := test[strings.LastIndexByte(test, ':')+1:]
 	stacks := strings.Split(text[first[0]+1:], "\n\n")
@@ -83,5 +84,14 @@ func firstAndLast(text string, most int) string {
 	if !more {
 		return text
 	}
-	return first + "\n" + lastLines(rest, most)
+	return first + "\n" + LastLines(rest, most)
+}
+
+// LastLines is the end of a text in so many lines, after one that says how many are missing.
+func LastLines(text string, most int) string {
+	lines := strings.Split(text, "\n")
+	if len(lines) <= most {
+		return text
+	}
+	return fmt.Sprintf("… %d lines above\n%s", len(lines)-most, strings.Join(lines[len(lines)-most:], "\n"))
 }
