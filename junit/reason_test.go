@@ -64,6 +64,7 @@ func TestTheReasonIsTheLineThatSaysWhatWasWrong(t *testing.T) {
 func TestAReasonHasTheValuesThatStandBelowIt(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ by, text, want string }{
+		{"a long diff of Node", "Expected values to be strictly deep-equal:\n+ actual - expected ... Lines skipped\n\n  [\n    0,\n...\n    8,\n+   9,\n-   0,\n    10,\n...\n  ]", "Expected values to be strictly deep-equal: + 9, - 0,"},
 		{"Node", "Expected values to be strictly equal:\n\n1 !== 2\n\n  + expected - actual", "Expected values to be strictly equal: 1 !== 2"},
 		{"Jest", "Error: expect(received).toBe(expected)\n\nExpected: 2\nReceived: 1\n    at t (a.js:1:2)", "Error: expect(received).toBe(expected) Expected: 2 Received: 1"},
 		{"Jest, a diff", "Error: expect(a).toEqual(b)\n\n- Expected  - 1\n+ Received  + 1\n\n  Object {\n-   a: 2,\n+   a: 1,\n  }", "Error: expect(a).toEqual(b) - a: 2, + a: 1,"},

@@ -14,8 +14,8 @@ var (
 	// announces is the first line of a check that has its values below, as Node, Jest, AssertJ, PHPUnit, GoogleTest, Gomega and Rust write it, or of Go about its go.mod.
 	announces = regexp.MustCompile(`^(\w*[Ee]rror[^:]*: )?((Expect(ed|ing)|The (expression|input))\b.*:$|Expected$|(expect|assert\.\w+)\(|Failed asserting that two |assertion .left .. right. failed$)|^go: errors parsing \S+:$` +
 		`|^Exception in \S+::\w+$|^The data provider specified for \S+ is invalid\.$`) // PHPUnit has the error below
-	compared = regexp.MustCompile(`\A[ \t]*(?i:got|actual|expected|but|passed in)\b[\w ]*(\(.*\) *)?:|\A\tbut was `)                // begins the line below such a one
-	legend   = regexp.MustCompile(`^([-+] (Expected|Received|actual|expected)( [-+] \w+)?|(---|\+\+\+) \S+|@@ .*@@.*|diff .*|-+)$`) // of a diff
+	compared = regexp.MustCompile(`\A[ \t]*(?i:got|actual|expected|but|passed in)\b[\w ]*(\(.*\) *)?:|\A\tbut was `)                                                              // begins the line below such a one
+	legend   = regexp.MustCompile(`^([-+] (Expected|Received|actual|expected)( [-+] \w+)?( \.{3} Lines skipped)?|\.{3}( Skipped lines)?|(---|\+\+\+) \S+|@@ .*@@.*|diff .*|-+)$`) // of a diff
 
 	// frame begins a stack, or says the same again.
 	frame = regexp.MustCompile(`^(at \S|❯ |\./\S+:\d+|\S+\.rb:\d+:in |goroutine \d+ |[Ss]tack( backtrace| traceback|trace)?:$|\[ ?FAILED ?\] |note: run with |go could not list |Failure/Error: |(\w+\.)+\w+(Error|Exception)(:|$))`)
