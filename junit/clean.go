@@ -10,10 +10,12 @@ import (
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"github.com/labmesh/labmesh/internal/ends"
 )
 
 // cleaner makes XML that a parser takes of what tools write: valid UTF-8 without
-// characters that XML forbids, and no run of text longer than textMax, so that
+// characters that XML forbids, and of a long run of text only the ends, so that
 // the parser, which holds one in memory, is bounded too.
 type cleaner struct {
 	next func() (rune, error) // the next character, decoded
@@ -21,9 +23,10 @@ type cleaner struct {
 	err  error
 
 	state state
-	quote rune   // in a tag: the quote that is open
-	last  uint64 // the low bytes of the last eight characters
-	run   int    // bytes of the text, attribute, comment or the like at hand
+	quote rune      // in a tag: the quote that is open
+	last  uint64    // the low bytes of the last eight characters
+	run   int       // bytes of the text, attribute, comment or the like at hand
+	more  ends.Text // what a run outside of a tag has above textMax
 }
 
 // state is what the characters at hand belong to.
@@ -36,8 +39,8 @@ const (
 	inComment
 )
 
-// ends are what ends a state, besides those of text and tags.
-var ends = map[state]string{inCDATA: "]]>", inComment: "-->"}
+// closing is what ends a state, besides those of text and tags.
+var closing = map[state]string{inCDATA: "]]>", inComment: "-->"}
 
 var declared = regexp.MustCompile(`^\s*<\?xml[^>]*encoding\s*=\s*["']([A-Za-z0-9._-]+)["']`)
 
@@ -132,6 +135,9 @@ func (c *cleaner) Read(p []byte) (int, error) {
 		}
 		c.take(r)
 	}
+	if c.err != nil {
+		c.flush()
+	}
 	n := copy(p, c.out)
 	c.out = c.out[:copy(c.out, c.out[n:])]
 	if n == 0 && c.err != nil {
@@ -216,17 +222,22 @@ func (c *cleaner) put(r rune) {
 	case inTag:
 		mark = c.inTag(r)
 	default:
-		if end := ends[c.state]; c.ended(end) {
-			if c.run > textMax {
-				c.out = append(c.out, end[:2]...) // they were left out with the rest
-			}
-			mark = true
+		if mark = c.ended(closing[c.state]); mark {
 			c.enter(inText)
 		}
 	}
-	if mark || c.run <= textMax {
+	switch {
+	case mark || c.run <= textMax:
 		c.out = utf8.AppendRune(c.out, r)
+	case c.state != inTag:
+		c.more.Add(string(r))
 	}
+}
+
+// flush writes the rest of a long run.
+func (c *cleaner) flush() {
+	c.out = append(c.out, c.more.String()...)
+	c.more = ends.Text{Each: textMax / 4}
 }
 
 // inTag follows a tag, and reports whether r must be kept.
@@ -255,7 +266,10 @@ func (c *cleaner) inTag(r rune) bool {
 	return false
 }
 
-func (c *cleaner) enter(s state) { c.state, c.run, c.quote = s, 0, 0 }
+func (c *cleaner) enter(s state) {
+	c.flush()
+	c.state, c.run, c.quote = s, 0, 0
+}
 
 // ended reports whether the characters at hand end with s, of at most eight.
 func (c *cleaner) ended(s string) bool {

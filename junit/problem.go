@@ -83,7 +83,7 @@ func (r *Result) Why(hide func(string) string) string {
 		if why = inLine(output[at[0]:at[1]]); strings.HasSuffix(why, ":") || strings.HasSuffix(why, ": Failure") {
 			why = joined(why, inLine(output[at[1]:]))
 		}
-	} else if len(r.printed) < textMax { // else its end was not read
+	} else {
 		why = inLine(output[strings.LastIndexByte(output, '\n')+1:])
 	}
 	if summary := Sanitized(output); summary != "" && (why == "" || strings.Contains(why, "Sanitizer")) {

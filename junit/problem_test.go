@@ -86,7 +86,9 @@ func TestWhatATestPrintedHasItsReasonWhereTheReportHasNone(t *testing.T) {
 		{"", "", "[ RUN      ] A.Error\na.cc:5: Failure\nValue of: ok\n  Actual: false\n[  FAILED  ] A.Error (0 ms)", "a.cc:5: Failure Value of: ok Actual: false"},
 		{"", "", "Filters: a\na.cpp:5: FAILED:\n  REQUIRE( a == 3 )\n\n====", "a.cpp:5: FAILED: REQUIRE( a == 3 )"},
 		{"", "", "starting\nerror: the key is " + long, "error: the key is hidden"},
-		{"", "", "starting\n" + strings.Repeat("more\n", 20_000), "starting"},
+		{"", "", "starting\n" + strings.Repeat("more\n", 90_000) + "no luck", "no luck"},
+		{"", "", "error: 2 != 3\n" + strings.Repeat("more\n", 90_000), "error: 2 != 3"},
+		{"", "", strings.Repeat("mö &amp; re\n", 90_000) + "a.c:3: Assertion `0' failed.\nAborted", "a.c:3: Assertion `0' failed."},
 		{"2 is not 3", "", "error: of the log", "2 is not 3"},
 		{"", "2 is not 3", "error: of the log", "2 is not 3"},
 	} {

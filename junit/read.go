@@ -13,6 +13,7 @@ import (
 	"unicode"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/ends"
 )
 
 // Limits on a report.
@@ -20,7 +21,7 @@ const (
 	BytesMax  = 1 << 30 // of the file; what comes after is not read
 	CasesMax  = 1_000_000
 	depthMax  = 200
-	textMax   = 64 << 10 // bytes of one text or one attribute; the rest of it is left out
+	textMax   = 64 << 10 // bytes of an attribute, and of the beginning of a text; of a longer text the end is read too
 	sampleMax = 1 << 10  // bytes looked at for the encoding
 
 	PropertiesMax = 100 // of one case; others are not read
@@ -80,7 +81,7 @@ func Read(r io.Reader, f func(Result)) (err error) {
 			return fmt.Errorf("%w: %s: %w", ErrNotJUnit, p.what(), err)
 		case err != nil:
 			if p.into != nil {
-				p.said(strings.TrimSpace(p.text.String()))
+				p.said()
 			}
 			if p.open != nil && p.open.Verdict.Bad() {
 				f(*p.open)
@@ -106,23 +107,22 @@ type parser struct {
 	tally
 	suites []around // the suites around, the innermost last
 	open   *Result
-	at     int              // the depth of the open case
-	whole  bool             // it stands for a suite
-	into   *strings.Builder // takes text, if not nil
+	at     int        // the depth of the open case
+	whole  bool       // it stands for a suite
+	into   *ends.Text // takes text, if not nil
 	intoAt int
 	prints bool   // what the open case printed goes into it
 	head   string // the message of what is open in it
-	text   strings.Builder
 	heard
 }
 
 // heard is what the report has said of the open case, besides its verdict.
 type heard struct {
-	notRun  bool   // it did not run, as CTest has it
-	known   bool   // its failure is expected: that counts for nothing
-	worded  bool   // a failure of it has a text of its own
-	decided bool   // an attribute has its result, as in Qt 5
-	output  string // what it printed
+	notRun  bool      // it did not run, as CTest has it
+	known   bool      // its failure is expected: that counts for nothing
+	worded  bool      // a failure of it has a text of its own
+	decided bool      // an attribute has its result, as in Qt 5
+	output  ends.Text // what it printed
 }
 
 // tally holds the counts of a report against its cases.
@@ -167,8 +167,8 @@ func (p *parser) take(t xml.Token) error {
 	case xml.Comment:
 		p.qtSays(t)
 	case xml.CharData:
-		if p.into != nil && p.into.Len() < textMax {
-			p.into.Write(t[:min(len(t), textMax-p.into.Len())])
+		if p.into != nil {
+			p.into.Add(string(t))
 		}
 	}
 	return nil
@@ -207,8 +207,7 @@ func (p *parser) start(t xml.StartElement) error {
 		}
 	case "system-out", "system-err":
 		if p.open != nil && p.depth == p.at+1 {
-			p.text.Reset()
-			p.into, p.intoAt, p.prints = &p.text, p.depth, true
+			p.into, p.intoAt, p.prints = &ends.Text{Each: textMax}, p.depth, true
 		}
 	}
 	return nil
@@ -227,7 +226,7 @@ func (p *parser) count(t xml.StartElement) (some bool) {
 
 func (p *parser) begin(t xml.StartElement) {
 	if p.into != nil { // this one is within a text, which ends here
-		p.said(strings.TrimSpace(p.text.String()))
+		p.said()
 	}
 	if p.open != nil && p.open.Verdict.Bad() { // this one is within it
 		p.emit(*p.open)
@@ -251,7 +250,7 @@ func (p *parser) begin(t xml.StartElement) {
 		c.Verdict, p.bad = labmesh.TestFailed, true
 	}
 	p.open, p.at = c, p.depth
-	p.heard = heard{notRun: attr(t, "status") == "notrun", decided: attr(t, "result") != ""}
+	p.heard = heard{notRun: attr(t, "status") == "notrun", decided: attr(t, "result") != "", output: ends.Text{Each: textMax}}
 }
 
 // judge takes an element that says how the open test case ended, or that a suite failed as a whole, as one does that could
@@ -293,8 +292,7 @@ func (p *parser) judge(t xml.StartElement) {
 	if !p.open.Verdict.Bad() || v == labmesh.TestFailed {
 		p.open.Verdict = v
 	}
-	p.text.Reset()
-	p.into, p.intoAt = &p.text, p.depth
+	p.into, p.intoAt = &ends.Text{Each: textMax}, p.depth
 	cocotb := strings.Trim(attr(t, "error_type")+": "+attr(t, "error_msg"), ": ")
 	if p.head = cmp.Or(attr(t, "message"), cocotb); p.head == "" && kind != "pytest.skip" && !strings.EqualFold(kind, t.Name.Local) {
 		p.head = kind
@@ -306,13 +304,14 @@ func (p *parser) judge(t xml.StartElement) {
 
 func (p *parser) end(t xml.EndElement) {
 	if p.into != nil && p.depth == p.intoAt {
-		p.said(strings.TrimSpace(p.text.String()))
+		p.said()
 	}
 	switch p.called(t.Name.Local) {
 	case "testcase":
 		if p.open != nil && p.depth == p.at {
 			if p.open.Verdict.Bad() && !p.worded { // CTest and others have the reason in what was printed
-				p.open.Message, p.open.printed = strings.TrimSpace(p.open.Message+"\n"+p.output), p.output
+				p.open.printed = strings.TrimSpace(p.output.String())
+				p.open.Message = strings.TrimSpace(p.open.Message + "\n" + p.open.printed)
 			}
 			if p.open.Verdict.Bad() && p.known {
 				p.open.Verdict = labmesh.TestXFailed
@@ -331,12 +330,13 @@ func (p *parser) end(t xml.EndElement) {
 }
 
 // said takes the text of an element of the open case that has ended.
-func (p *parser) said(text string) {
+func (p *parser) said() {
+	text := strings.TrimSpace(p.into.String())
 	p.into = nil
 	if p.prints {
 		p.open.Properties = WithAttachments(p.open.Properties, text)
-		if p.prints = false; len(p.output) < textMax {
-			p.output = strings.TrimSpace(p.output + "\n" + text)
+		if p.prints = false; text != "" {
+			p.output.Add(text + "\n")
 		}
 		return
 	}

@@ -217,13 +217,13 @@ func TestMemoryIsBounded(t *testing.T) {
 		var before, after runtime.MemStats
 		runtime.GC()
 		runtime.ReadMemStats(&before)
-		got, err := read(t, &endless{pieces: []string{open, filler}, n: 2 << 20})
+		got, err := read(t, &endless{pieces: []string{open, filler}, n: 4 << 20})
 		runtime.ReadMemStats(&after)
 		if got != "||a|passed|0|\n" || err == nil {
 			t.Errorf("%s: %q, %v", name, got, err)
 		}
-		if used := after.TotalAlloc - before.TotalAlloc; used > 1<<20 {
-			t.Errorf("%s of 2 MiB took %d KiB", name, used>>10)
+		if used := after.TotalAlloc - before.TotalAlloc; used > 2<<20 {
+			t.Errorf("%s of 4 MiB took %d KiB", name, used>>10)
 		}
 	}
 }
@@ -240,12 +240,33 @@ func TestLongTextIsCutAndTheRestIsRead(t *testing.T) {
 		var names []string
 		err := junit.Read(strings.NewReader(xml), func(c junit.Result) {
 			names = append(names, c.Name)
-			if len(c.Message) > 70<<10 {
+			if len(c.Message) > 128<<10 {
 				t.Errorf("a message of %d bytes", len(c.Message))
 			}
 		})
 		if err != nil || strings.Join(names, "") != "ab" {
 			t.Errorf("%.60s: %q, %v", xml, names, err)
+		}
+	}
+}
+
+func TestALongTextKeepsItsEnd(t *testing.T) {
+	t.Parallel()
+	long := strings.Repeat("yä\n", 1<<18)
+	for name, within := range map[string]string{
+		"text":             `<failure>first ` + long + ` last</failure>`,
+		"CDATA":            `<failure><![CDATA[first ` + long + ` last]]></failure>`,
+		"many of them":     `<failure>first ` + strings.Repeat("<![CDATA[yä]]>", 1<<17) + ` last</failure>`,
+		"stdout and error": `<failure/><system-out>first ` + long + `</system-out><system-err>last</system-err>`,
+		"cut off":          `<failure>first ` + long + ` last`,
+	} {
+		if name != "cut off" {
+			within += "</testcase></testsuite>"
+		}
+		var got string
+		err := junit.Read(strings.NewReader(`<testsuite><testcase name="a">`+within), func(c junit.Result) { got = c.Message })
+		if (err != nil) != (name == "cut off") || !strings.HasPrefix(got, "first") || !strings.HasSuffix(got, "last") || strings.Count(got, "left out here") != 1 {
+			t.Errorf("%s: %.20q … %q, %v", name, got, got[max(len(got)-20, 0):], err)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/ends"
 	"github.com/labmesh/labmesh/output"
 )
 
@@ -24,7 +25,7 @@ var (
 
 // goPrinted is an output whose ends are kept, and the last report of a death in it whole: that may begin anywhere, and say most in its middle.
 type goPrinted struct {
-	keepEnds
+	ends.Text
 	before string // that report
 	report []byte
 	stacks bool // it has come to them
@@ -38,7 +39,7 @@ func (p *goPrinted) add(line string) {
 		p.report = append(p.report, line...)
 		p.stacks = p.stacks || strings.HasPrefix(line, "goroutine ")
 	}
-	p.keepEnds.add(line)
+	p.Add(line)
 }
 
 // ofDeath is the output of a program that has died. Where a message has no room for all, the report is down to its first lines and the

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/labmesh/labmesh/internal/ends"
 	"github.com/labmesh/labmesh/junit"
 	"github.com/labmesh/labmesh/output"
 )
@@ -22,17 +23,17 @@ var (
 // goText is what a test has printed.
 type goText struct {
 	goPrinted
-	failure keepEnds // its first call of t.Error or t.Fatal, where Go tells that
-	within  bool     // more of that may follow
+	failure ends.Text // its first call of t.Error or t.Fatal, where Go tells that
+	within  bool      // more of that may follow
 	race    goRace
 }
 
 func (t *goText) take(e goEvent) {
 	t.add(e.Output)
 	t.race.add(e.Output)
-	begins := e.OutputType == "error" && len(t.failure.head) == 0 && goLogged.MatchString(e.Output) // binary output may have Go's mark too
+	begins := e.OutputType == "error" && t.failure.Head() == "" && goLogged.MatchString(e.Output) // binary output may have Go's mark too
 	if t.within = begins || t.within && e.OutputType == "error-continue"; t.within {
-		t.failure.add(e.Output)
+		t.failure.Add(e.Output)
 	}
 }
 

@@ -58,7 +58,7 @@ func (r *goReported) ofOthers(secrets map[string]string) string {
 
 // strayPanic reports whether that has a panic which is not the test's own: of Go's timeout, or of a goroutine that some test has started.
 func (r *goReported) strayPanic() bool {
-	begins := string(r.after.head) // further on are other goroutines
+	begins := r.after.Head() // further on are other goroutines
 	stack := panicStack.FindString(begins)
 	return r.ended && stack != "" && !strings.Contains(stack, "\ntesting.tRunner") && !strings.Contains(begins, "[recovered")
 }

@@ -8,18 +8,19 @@ import (
 	"strings"
 	"time"
 
+	"github.com/labmesh/labmesh/internal/ends"
 	"github.com/labmesh/labmesh/output"
 )
 
 // goSaid is what one run of `go test` printed outside of tests.
 type goSaid struct {
-	text   goPrinted            // since the last package ended
-	builds map[string]*keepEnds // by import path: what the compiler said
-	failed map[string]string    // by import path: why the package failed
-	none   bool                 // the package had no test to run
-	left   bool                 // its program has ended with 0 amid a test, and go test tells that as the end of the test
-	fell   string               // the line that tells of a race before its tests, or a race or a crash after them
-	at     time.Time            // when the package failed
+	text   goPrinted             // since the last package ended
+	builds map[string]*ends.Text // by import path: what the compiler said
+	failed map[string]string     // by import path: why the package failed
+	none   bool                  // the package had no test to run
+	left   bool                  // its program has ended with 0 amid a test, and go test tells that as the end of the test
+	fell   string                // the line that tells of a race before its tests, or a race or a crash after them
+	at     time.Time             // when the package failed
 	mute   goMute
 	last   goReported
 }

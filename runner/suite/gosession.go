@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/ends"
 	"github.com/labmesh/labmesh/output"
 	"github.com/labmesh/labmesh/process"
 )
@@ -57,7 +58,7 @@ type goSession struct {
 }
 
 func newGoSession(c *goChunk, dir string, cases []string) *goSession {
-	s := &goSession{c: c, dirOf: dir, said: goSaid{failed: map[string]string{}, builds: map[string]*keepEnds{}},
+	s := &goSession{c: c, dirOf: dir, said: goSaid{failed: map[string]string{}, builds: map[string]*ends.Text{}},
 		repeats: goRepeats{fine: map[string]bool{}, held: map[string]*goTimes{}}, want: map[string]string{}, tests: goTests{}}
 	for _, id := range cases {
 		_, name, _ := strings.Cut(id, "::")
@@ -85,7 +86,7 @@ func (s *goSession) event(e goEvent) {
 		s.said.last.take(e)
 	}
 	if e.Action == "build-output" {
-		textOf(s.said.builds, e.ImportPath).add(e.Output)
+		textOf(s.said.builds, e.ImportPath).Add(e.Output)
 		return
 	}
 	if len(s.order) == 0 && e.Output != "" {

@@ -62,23 +62,6 @@ func TestPartsOfAnID(t *testing.T) {
 	}
 }
 
-func TestKeepEndsKeepsBoth(t *testing.T) {
-	t.Parallel()
-	var k keepEnds
-	for i := range 100_000 {
-		k.add(fmt.Sprintln(i))
-	}
-	got := k.String()
-	if !strings.HasPrefix(got, "0\n1\n") || !strings.HasSuffix(got, "99998\n99999\n") || !strings.Contains(got, "left out here") || len(got) > 5*endsBytesMax {
-		t.Errorf("%d bytes: %.40q … %q", len(got), got, got[len(got)-40:])
-	}
-	k = keepEnds{}
-	k.add("whole")
-	if k.String() != "whole" {
-		t.Error(k.String())
-	}
-}
-
 func TestTailerReturnsWhileAProgramPrintsFasterThanItReads(t *testing.T) {
 	t.Parallel()
 	f := must.Get(os.Create(filepath.Join(t.TempDir(), "events")))(t)

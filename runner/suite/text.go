@@ -117,32 +117,3 @@ func parts(id string) (file, name, params string) {
 	}
 	return clipName(file), clipName(name), clipName(params)
 }
-
-// keepEnds gathers text and keeps its beginning and its end.
-type keepEnds struct {
-	head, tail []byte
-	left       int // bytes left out between them
-}
-
-// endsBytesMax is the most that is kept of each end.
-const endsBytesMax = 4 << 10
-
-func (k *keepEnds) add(s string) {
-	if room := endsBytesMax - len(k.head); room > 0 && k.left == 0 && len(k.tail) == 0 {
-		n := min(room, len(s))
-		k.head = append(k.head, s[:n]...)
-		s = s[n:]
-	}
-	k.tail = append(k.tail, s...)
-	if over := len(k.tail) - endsBytesMax; over > endsBytesMax {
-		k.left += over
-		k.tail = append(k.tail[:0], k.tail[over:]...)
-	}
-}
-
-func (k *keepEnds) String() string {
-	if k.left == 0 {
-		return string(k.head) + string(k.tail)
-	}
-	return fmt.Sprintf("%s\n[labmesh: %d bytes left out here]\n%s", k.head, k.left, k.tail)
-}
