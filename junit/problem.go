@@ -11,8 +11,8 @@ import (
 var (
 	// idleHead says no more than that something failed, or was skipped.
 	idleHead = regexp.MustCompile(`(?i)^(fail(ed|ure)|(build )?error|skipped|(unexpected )?exception|none|\d+ assertion\(s\) failed\.)$`)
-	// howItEnded is the head that CTest or nextest gives a test whose program did not end as a test does.
-	howItEnded = regexp.MustCompile(`(?i)^(timeout|segfault|illegal|numerical|subprocess \w+|process aborted with .*|test failure with exit code \d+)$`)
+	// howItEnded is the head that CTest, Meson or nextest gives a test whose program did not end as a test does.
+	howItEnded = regexp.MustCompile(`(?i)^(timeout|segfault|illegal|numerical|subprocess \w+|process aborted with .*|killed by signal .*|test failure with exit code \d+)$`)
 	// notStarted is the head that CTest gives a test which it could not start. What that lacks is in place of its output.
 	notStarted = regexp.MustCompile(`^(Unable to find executable|Required Files Missing|Failed to change working directory|Invalid Test Properties)$`)
 

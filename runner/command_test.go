@@ -113,6 +113,7 @@ func TestWhatEndsOrFailsAProgramIsSeenBesideAFailedTest(t *testing.T) {
 		{"", "!!!!!! stopping after 1 failures !!!!!!", ""},
 		{"", "SUMMARY: AddressSanitizer: 36 byte(s) leaked in 9 allocation(s).", "SUMMARY: AddressSanitizer: 36 byte(s) leaked in 9 allocation(s)."},
 		{"", race, race},
+		{"", race + strings.Repeat("\nthe other tests go on", 100_000), race},
 		{race, race, ""},
 		{"WARNING: ThreadSanitizer: data race" + strings.Repeat("\nmore", 20_000), race, ""},
 	} {
@@ -121,6 +122,52 @@ func TestWhatEndsOrFailsAProgramIsSeenBesideAFailedTest(t *testing.T) {
 			suite.Config{Framework: suite.Command, Command: []string{"sh", "-c", "cp report $1; cat printed >&2; exit 1", "sh", "{junit}"}, Files: []string{"a.x"}}))
 		if reason := junit.Reason(got.cases["a.x::sh"].Message); reason != c.want {
 			t.Errorf("%q, want %q", reason, c.want)
+		}
+	}
+}
+
+// The lines are those of GoogleTest 1.12, CTest 3.25, Node 20, Mocha 12, Jest 30 and RSpec 3.12.
+func TestACommandThatEndsEarlySaysWhereAndWhy(t *testing.T) {
+	t.Parallel()
+	const (
+		amid    = "[ RUN      ] A.Ok\n[       OK ] A.Ok (0 ms)\n[ RUN      ] A.Dies\n"
+		heap    = "FATAL ERROR: Reached heap limit Allocation failed - JavaScript heap out of memory"
+		logged  = "Error: trying again\n"
+		thrown  = logged + "a.x:2\nthrow e\n^\n\nTypeError: no config\n    at a.x:2:1\n\nNode.js v20.20.2\n"
+		ofNode  = `echo "<testsuites><testcase name='a.x' classname='test'><failure message='test failed'>signal: SIGNAL</failure></testcase></testsuites>" >$1; exit 1`
+		ofCTest = `echo "<testsuite><testcase name='a b'><failure message='HEAD'/><system-out>loading</system-out></testcase></testsuite>" >$1; exit 8`
+		list    = "The following tests FAILED:\n\t  4 - a b (Timeout)\n"
+	)
+	long := strings.Repeat("# one of many lines\n", 9000)
+	b := newBed(t)
+	for name, c := range map[string]struct{ stdout, stderr, end, want string }{
+		"an assertion":         {amid + long, "t: a.cc:8: f(): Assertion `0' failed.\n", "kill -ABRT $$", "crashed: the command crashed while running A.Dies: SIGABRT: a.cc:8: f(): Assertion `0' failed."},
+		"below a shell":        {amid, "", "exit 139", "crashed: the command crashed while running A.Dies: exit code 139, as after SIGSEGV"},
+		"after the last test":  {amid + "[  FAILED  ] A.Dies (0 ms)\n", "", "kill -SEGV $$", "crashed: the command crashed: SIGSEGV"},
+		"an exit amid a test":  {amid, "", "exit 0", "error: the command ended with exit code 0 while running A.Dies"},
+		"a test that hangs":    {amid + long, "", "exec sleep 600", "timeout: the command was ended while running A.Dies: it ran longer than 5s"},
+		"a long dump":          {"", "a.rb:1: [BUG] Segmentation fault at 0x37\n" + long, "kill -ABRT $$", "crashed: the command crashed: SIGABRT: a.rb:1: [BUG] Segmentation fault"},
+		"an empty report":      {long, "loading\nno db\n", ": >$1; exit 3", "error: no report; the last line on stderr: no db"},
+		"a usage":              {"", "Usage: tool\nSee the manual.\n", "exit 2", "error: the command ended with exit code 2 and wrote no report: it has stopped early, or does not take {junit} as the path for JUnit XML or for a directory of such files"},
+		"an exit under Jest":   {"", "  ●  process.exit called with \"3\"\n\n  at a.x:1\n", "exit 3", `error: process.exit called with "3"`},
+		"a file of Mocha":      {"", logged + "\n Exception during run: TypeError: no config\n", "exit 1", "error: Exception during run: TypeError: no config"},
+		"a deep stack":         {"An error occurred while loading a.x.\n\nSystemStackError:\n  too deep\n" + long, "", "exit 1", "error: SystemStackError: too deep"},
+		"a file of Node":       {thrown + "✖ a.x (2ms)\n", "", strings.Replace(ofNode, "SIGNAL", "null", 1), "failed: TypeError: no config"},
+		"that has crashed":     {heap + "\n 1: 0xb7 node\n✖ a.x (2ms)\n", "", strings.Replace(ofNode, "SIGNAL", "'SIGABRT'", 1), "failed: it crashed: SIGABRT: " + heap},
+		"a test of CTest":      {list, "", strings.Replace(ofCTest, "HEAD", "", 1), "failed: Timeout: loading"},
+		"and of a newer CTest": {list, "", strings.Replace(ofCTest, "HEAD", "Timeout", 1), "failed: Timeout: loading"},
+	} {
+		conf := suite.Config{Framework: suite.Command, Command: []string{"sh", "-c", "cat out; cat err >&2; " + c.end, "sh", "{junit}"}, Files: []string{"a.x"}}
+		if strings.HasPrefix(c.want, "timeout") {
+			conf.CaseTimeout = 5
+		}
+		got := b.run(t, b.attempt(t, map[string]string{"out": c.stdout, "err": c.stderr}, conf))
+		first := got.cases[got.order[0]]
+		if said := string(first.Verdict) + ": " + junit.Reason(first.Message); said != c.want || len(got.order) != 1 {
+			t.Errorf("%s: %q, want %q\n%s", name, said, c.want, got.verdicts())
+		}
+		if name == "a long dump" && !strings.Contains(first.Message, "at 0x37\n# one") {
+			t.Errorf("its beginning is lost: %.200q", first.Message)
 		}
 	}
 }

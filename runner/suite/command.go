@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -25,20 +24,19 @@ const commandLabel = "junit"
 // commandRun is one run of the command of a chunk.
 type commandRun struct {
 	*chunk
-	files    []string
-	report   string
-	place    string             // where it runs; "" for the work directory
-	kept     string             // the name that the report is kept by
-	name     string             // of the program
-	from     [2]int64           // where its output begins in the log, of stdout and stderr
-	late     string             // why it was ended, "" where it was not
-	cut      bool               // it was stopped from here: a failure in its report may be of that
-	outside  bool               // its report has what failed outside of tests
-	well     bool               // it has ended with 0
-	bad      int                // verdicts before it
-	names    map[[2]string]int  // how many cases had one, by file and name
-	seconds  map[string]float64 // that its cases took, by file
-	failures printedFailures    // nil until they are needed
+	out     commandOutput
+	files   []string
+	report  string
+	place   string             // where it runs; "" for the work directory
+	kept    string             // the name that the report is kept by
+	name    string             // of the program
+	late    string             // why it was ended, "" where it was not
+	cut     bool               // it was stopped from here: a failure in its report may be of that
+	outside bool               // its report has what failed outside of tests
+	well    bool               // it has ended with 0
+	bad     int                // verdicts before it
+	names   map[[2]string]int  // how many cases had one, by file and name
+	seconds map[string]float64 // that its cases took, by file
 }
 
 // command runs a chunk of a suite of any program that writes JUnit XML.
@@ -99,10 +97,11 @@ func (c *chunk) begins(report string) (at [2]int64, err error) {
 }
 
 func (c *commandRun) run(ctx context.Context) (labmesh.Outcome, error) {
-	var err error
-	if c.from, err = c.begins(filepath.Base(c.report)); err != nil {
+	at, err := c.begins(filepath.Base(c.report))
+	if err != nil {
 		return labmesh.Outcome{}, err
 	}
+	c.out = commandOutput{of: c.a.Output, from: map[output.Stream]int64{output.Stdout: at[0], output.Stderr: at[1]}}
 	args := expand(c.conf.Command, c.files, c.report)
 	c.name = args[0]
 	began := time.Now()
@@ -124,7 +123,7 @@ func (c *commandRun) run(ctx context.Context) (labmesh.Outcome, error) {
 		return c.unfinished(ctx), nil
 	}
 	c.well = exit.Code == 0 && exit.Signal == 0 && !exit.Stopped
-	seen, err := c.readReport(c.printedSince(output.Stdout, c.from[0], printedMax))
+	seen, err := c.readReport(c.out.endOf(output.Stdout, printedMax))
 	if c.judge(exit, seen, err); err == nil {
 		c.took(time.Since(began).Seconds())
 	}
@@ -148,11 +147,11 @@ func (c *commandRun) notBegun(exit process.Exit, err error) string {
 	if report, none := os.Lstat(c.report); err != nil || exit.Code != cannotRun && exit.Code != notFound || none == nil && (report.Size() > 0 || report.IsDir()) {
 		return ""
 	}
-	reason := cannotStart.FindString(c.lastWords())
+	reason := cannotStart.FindString(c.out.lastWords())
 	if reason == "" {
 		return ""
 	}
-	return fmt.Sprintf("%s\n%s ended with %s%s", reason, c.called(), ending(exit, nil), c.saidLast())
+	return fmt.Sprintf("%s\n%s ended with %s%s", reason, c.called(), ending(exit, nil), c.out.saidLast())
 }
 
 // portWasTaken reports whether the run failed for a port that another program of the suite may have had.
@@ -189,20 +188,20 @@ func (c *commandRun) readReport(printed string) (seen map[string]bool, err error
 			return seen, err
 		}
 	}
-	log, hide := span(output.Stdout, c.from[0], c.a.Output.Size(output.Stdout)), output.NewRedactor(c.a.Secrets)
+	log, hide := span(output.Stdout, c.out.from[output.Stdout], c.a.Output.Size(output.Stdout)), output.NewRedactor(c.a.Secrets)
 	take := func(t junit.Result) {
 		v := c.caseOf(t)
 		switch why := t.Why(hide.String); {
 		case why != "":
 			v.message = why + "\n" + v.message
 		case v.verdict.Bad() && v.message == "":
-			v.message = c.mentions(t.Name)
+			v.message = c.out.mentions(t.Name)
 		case v.verdict.Bad() && onlyAType.MatchString(v.message):
-			v.message = cmp.Or(c.printedOf(t.Name), v.message)
+			v.message = cmp.Or(c.out.printedOf(t.Name), v.message)
 		case v.verdict.Bad() && len(c.files) == 1 && strings.HasPrefix(v.message, perlEnded):
-			v.message = strings.TrimSpace(c.perlDied() + "\n" + v.message)
+			v.message = strings.TrimSpace(c.out.perlDied() + "\n" + v.message)
 		case v.verdict.Bad() && v.name == "" && strings.HasPrefix(v.message, nodeFileFailed):
-			v.message = strings.TrimSpace(c.fileSays(t.Name) + "\n" + v.message)
+			v.message = strings.TrimSpace(c.out.fileSays(t) + "\n" + v.message)
 		}
 		v.name = c.numbered(v.file, v.name)
 		v.log = log
@@ -216,11 +215,12 @@ func (c *commandRun) readReport(printed string) (seen map[string]bool, err error
 	if c.well {
 		printed = "" // what reads like a failure there is none
 	}
-	node, late := readNode(printed), c.lateErrors(printed)
+	node, ctest, late := readNode(printed), readCTest(printed), c.lateErrors(printed)
 	err = readReports(kept, func(t junit.Result) {
 		if t.AfterSkip && c.well {
 			t.Verdict, t.Message = labmesh.TestSkipped, "it has failed after t.skip(), which Node passes over: "+t.Message
 		}
+		ctest.take(&t)
 		if meson.take(&t); t.Verdict.Bad() {
 			c.outside = c.outside || standsForOutside(t)
 			late = slices.DeleteFunc(late, func(l junit.Result) bool { return l.Name == c.dir.fromRoot(t.Name) })
@@ -301,61 +301,4 @@ func (c *commandRun) fileOf(t junit.Result) string {
 		return name
 	}
 	return cmp.Or(t.Class, c.dir.fromRoot(t.Suite))
-}
-
-// crashCodes are what a shell ends with whose program died of SIGILL, SIGABRT, SIGBUS, SIGFPE, SIGKILL or SIGSEGV.
-var crashCodes = []int{132, 134, 135, 136, 137, 139}
-
-// judge adds what the test cases do not say: that the program crashed, or
-// failed without a bad case, or that there is no whole report.
-func (c *commandRun) judge(exit process.Exit, seen map[string]bool, err error) {
-	const complaintWithin, outsideWithin = 64 << 10, 1 << 20 // bytes at the end of the output
-	how := ending(exit, nil)
-	v := verdict{verdict: labmesh.TestError}
-	switch {
-	case exit.Stopped:
-		v.verdict, v.seconds = labmesh.TestTimeout, c.conf.CaseTimeout
-		v.message = fmt.Sprintf("%s was ended: %s%s", c.called(), cmp.Or(c.late, "it took too long"), c.saidLast())
-	case exit.Signal != 0:
-		v.verdict, v.message = labmesh.TestCrashed, fmt.Sprintf("%s crashed: %s\n%s", c.called(), how, c.lastWords())
-	case errors.Is(err, fs.ErrNotExist) && strings.Contains(c.lastWords(), "</testsuite"):
-		v.message = fmt.Sprintf("%s wrote no report, but printed one: put %s where it takes the path for JUnit XML, or end it with >%[2]s\nit ended with %s", c.called(), junitHere, how)
-	case errors.Is(err, fs.ErrNotExist):
-		v.message = fmt.Sprintf("%s ended with %s and wrote no report: it has stopped early, or does not take %s as the path for JUnit XML or for a directory of such files%s", c.called(), how, junitHere, c.saidLast())
-	case err != nil:
-		v.message = fmt.Sprintf("the JUnit report of %s cannot be read whole: %v\nit ended with %s%s", c.called(), err, how, c.saidLast())
-	case exit.Code != 0 && c.badCases() == c.bad:
-		v.message = fmt.Sprintf("%s ended with %s, but its report has no bad test case%s", c.called(), how, c.saidLast())
-	case slices.Contains(crashCodes, exit.Code) && exit.Code != (c.badCases()-c.bad)%256: // Mocha ends with the number of its failures
-		v.verdict, v.message = labmesh.TestCrashed, fmt.Sprintf("%s ended with %s, as after a crash%s", c.called(), how, c.saidLast())
-	case exit.Code != 0 && !c.outside:
-		if what := failedOutside(c.plainEnd(outsideWithin)); what != "" { // the bad cases may be flaky, or in quarantine
-			c.blame(verdict{verdict: labmesh.TestError, message: withReasonFirst(what + c.saidLast())}, seen)
-		}
-		return
-	default:
-		return
-	}
-	if reason := cmp.Or(failedOutside(c.plainEnd(outsideWithin)), firstComplaint(c.plainEnd(complaintWithin))); reason != "" && v.verdict == labmesh.TestError && exit.Code != 0 {
-		v.message = reason + "\n" + v.message
-	}
-	c.blame(v, seen)
-}
-
-// blame gives a verdict to the files of which no test was seen, or else to the program.
-func (c *commandRun) blame(v verdict, seen map[string]bool) {
-	told := false
-	for _, f := range c.files {
-		if !seen[f] && !seen["./"+f] {
-			v.file, told = f, true
-			c.record(v)
-		}
-	}
-	if !told {
-		v.file, v.name = "", filepath.Base(c.name)
-		if len(c.files) == 1 {
-			v.file = c.files[0]
-		}
-		c.record(v)
-	}
 }

@@ -65,7 +65,7 @@ var waitsForHandles = regexp.MustCompile(`\b(jest|mocha)\b|Jest did not exit`)
 
 // lingers reports whether such a program has run all its tests.
 func (c *commandRun) lingers() bool {
-	return waitsForHandles.MatchString(strings.Join(c.conf.Command, " ")+"\n"+c.lastWords()) && readReports(c.report, func(junit.Result) {}) == nil
+	return waitsForHandles.MatchString(strings.Join(c.conf.Command, " ")+"\n"+c.out.lastWords()) && readReports(c.report, func(junit.Result) {}) == nil
 }
 
 // said is how much the command has printed and written to its report.

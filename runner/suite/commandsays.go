@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,29 +14,78 @@ import (
 	"github.com/labmesh/labmesh/output"
 )
 
+// commandOutput is what one run of a command has printed.
+type commandOutput struct {
+	of       *output.Output
+	from     map[output.Stream]int64 // where it begins in that
+	failures printedFailures         // nil until they are needed
+}
+
+// endOf is the last bytes of one of its streams.
+func (c *commandOutput) endOf(s output.Stream, most int64) string {
+	return endOfLog(c.of, s, c.from[s], most)
+}
+
 // cannotStart is the line in which a shell, env or the loader says why a program does not start.
 var cannotStart = regexp.MustCompile(`.*(not found|No such file or directory|Permission denied|Exec format error).*`)
 
+// Bytes of what a run printed last that a message has.
+const (
+	stdoutKept = 1500
+	stderrKept = 2000
+)
+
 // lastWords is the end of what this run printed.
-func (c *commandRun) lastWords() string {
-	return strings.TrimSpace(c.printedSince(output.Stdout, c.from[0], 1500) + "\n" + c.printedSince(output.Stderr, c.from[1], 2000))
+func (c *commandOutput) lastWords() string {
+	return strings.TrimSpace(c.lastOf(output.Stdout, stdoutKept) + "\n" + c.lastOf(output.Stderr, stderrKept))
+}
+
+// lastOf is the end of a stream, from the beginning of a line where it has one.
+func (c *commandOutput) lastOf(s output.Stream, most int64) string {
+	text := c.endOf(s, most)
+	if _, rest, _ := strings.Cut(text, "\n"); c.of.Size(s)-c.from[s] > most && strings.TrimSpace(rest) != "" {
+		return rest
+	}
+	return text
 }
 
 // saidLast follows a line that says how this run ended.
-func (c *commandRun) saidLast() string { return junit.LastWords + "\n" + c.lastWords() }
+func (c *commandOutput) saidLast() string { return junit.LastWords + "\n" + c.lastWords() }
 
 // complaint is a line that says what is wrong, as Jest, interpreters and compilers write it. Those of Ruby, R, CMake and Maven go on
 // in the next, as do lines that end with a colon. Or it says that coverage is too low, that there are no tests, or why Jest fails though all have passed.
 var complaint = regexp.MustCompile(`(?:Test suite failed to run|Error in .*\) :|.*(?:Error|Exception|\berror|\bERROR)(?: ?\[\w+\]|\])?:)\s+(?:.*:\n\s*){0,2}.+` +
 	`|\n(?:\w+::)+\w+:\n +.+|CMake Error at .*\):\s+.+|Parse error in .+|\S+:\[\d+,\d+\] .+(?:\n.* symbol: .+)?|.*coverage\b.*(?:below the expected minimum|threshold .*not met).*|No test(?:s| files) found.*` +
-	`|Cannot log after tests are done.*|\d+ snapshot files? obsolete.*`)
+	`|process\.exit called with .*|Cannot log after tests are done.*|\d+ snapshot files? obsolete.*`)
 
 // quotesSource is a line in which RSpec or Bun shows what has raised an error.
 var quotesSource = regexp.MustCompile(`(?m)Failure/Error:.*|^ *\d+ \| .*`)
 
 // plainEnd is the end of both streams of this run, without colours.
-func (c *commandRun) plainEnd(most int64) string {
-	return junit.Text(c.printedSince(output.Stderr, c.from[1], most) + "\n" + c.printedSince(output.Stdout, c.from[0], most)).Plain()
+func (c *commandOutput) plainEnd(most int64) string {
+	return junit.Text(c.endOf(output.Stderr, most) + "\n" + c.endOf(output.Stdout, most)).Plain()
+}
+
+// plainAll is all that the log has kept of this run, without colours.
+func (c *commandOutput) plainAll() string { return c.plainEnd(math.MaxInt64) }
+
+// nodeThrown ends where Node prints an error that nothing has caught: below the line that threw it.
+var nodeThrown = regexp.MustCompile(`\n[ \t]*\^+\n+`)
+
+// fromFatalError is an output from the error on that has kept Mocha, Jest or RSpec from loading a file, or has ended Node; "" where
+// it has none. What was logged before may read like one.
+func fromFatalError(said string) string {
+	for _, mark := range []string{"Exception during run: ", "Test suite failed to run", "An error occurred while loading "} {
+		if at := strings.Index(said, mark); at >= 0 {
+			return said[at:]
+		}
+	}
+	if end := strings.Index(said, "\n\nNode.js v"); end >= 0 {
+		if at := nodeThrown.FindAllStringIndex(said[:end], -1); at != nil {
+			return said[at[len(at)-1][1]:]
+		}
+	}
+	return ""
 }
 
 // mavenMark begins each line of a complaint of Maven.
@@ -50,11 +100,44 @@ func firstComplaint(said string) string {
 	return clip(strings.TrimRight(found, ": "), most) // with a colon a reason would go on with what is put below it
 }
 
+// whyItFailed is the reason of a run that has not ended with 0, by what it printed; "" where that has none.
+func (c *commandOutput) whyItFailed(unreported bool) string {
+	const within = 64 << 10
+	all, said := c.plainAll(), c.plainEnd(within)
+	if from := fromFatalError(all); from != "" {
+		said = from[:min(len(from), within)]
+	}
+	if why := cmp.Or(failedOutside(all), firstComplaint(said)); why != "" || !unreported {
+		return why
+	}
+	printed := junit.Text(c.lastOf(output.Stderr, stderrKept)).Plain()
+	if last := lastLine(strings.TrimSpace(printed)); last != "" && !strings.Contains(strings.ToLower(printed), "usage") {
+		return "no report; the last line on stderr: " + last
+	}
+	return ""
+}
+
+// googleBegins is how GoogleTest names the test that it begins, and googleEnds follows when that is over.
+const googleBegins = "[ RUN      ] "
+
+var googleEnds = regexp.MustCompile(`\[ +(OK|FAILED|SKIPPED) +\] `)
+
+// whileRunning names the test that the run has begun and not ended; "" where its output does not tell.
+func (c *commandOutput) whileRunning() string {
+	printed := c.endOf(output.Stdout, printedMax)
+	at := strings.LastIndex(printed, googleBegins)
+	if at < 0 || googleEnds.MatchString(printed[at:]) {
+		return ""
+	}
+	name, _, _ := strings.Cut(printed[at+len(googleBegins):], "\n")
+	return " while running " + clipName(strings.TrimSpace(junit.Text(name).Plain()))
+}
+
 // mentions are the last lines that the command printed of a test, for reports that keep the reason to themselves.
-func (c *commandRun) mentions(test string) string {
+func (c *commandOutput) mentions(test string) string {
 	const most, within = 3, 64 << 10
 	var lines []string
-	for line := range strings.Lines(c.printedSince(output.Stdout, c.from[0], within) + "\n" + c.printedSince(output.Stderr, c.from[1], within)) {
+	for line := range strings.Lines(c.endOf(output.Stdout, within) + "\n" + c.endOf(output.Stderr, within)) {
 		if strings.ContainsFunc(test, unicode.IsLetter) && strings.Contains(line, test) { // a number may be of anything
 			lines = append(lines, strings.TrimSpace(line))
 		}
@@ -66,9 +149,9 @@ func (c *commandRun) mentions(test string) string {
 const perlEnded = "Dubious, test returned "
 
 // perlDied is the last line on stderr that is no comment on a test; "" where there is none.
-func (c *commandRun) perlDied() (why string) {
+func (c *commandOutput) perlDied() (why string) {
 	const within = 4 << 10
-	for line := range strings.Lines(c.printedSince(output.Stderr, c.from[1], within)) {
+	for line := range strings.Lines(c.endOf(output.Stderr, within)) {
 		if line[0] > ' ' && line[0] != '#' && !strings.HasPrefix(line, "BEGIN failed") && !strings.HasPrefix(line, "Compilation failed") {
 			why = strings.TrimSpace(line)
 		}
@@ -89,9 +172,9 @@ type printedFailure struct{ title, text string }
 type printedFailures []printedFailure
 
 // printedOf is what Bun or RSpec has printed of the next failure of a test with this name; "" for another program.
-func (c *commandRun) printedOf(test string) string {
+func (c *commandOutput) printedOf(test string) string {
 	if c.failures == nil {
-		c.failures = append(readBun(c.printedSince(output.Stderr, c.from[1], printedMax)), readRSpec(c.printedSince(output.Stdout, c.from[0], printedMax))...)
+		c.failures = append(readBun(c.endOf(output.Stderr, printedMax)), readRSpec(c.endOf(output.Stdout, printedMax))...)
 	}
 	at := slices.IndexFunc(c.failures, func(f printedFailure) bool { return f.title == test || strings.HasSuffix(f.title, " > "+test) })
 	if at < 0 {
@@ -104,7 +187,11 @@ func (c *commandRun) printedOf(test string) string {
 
 // printedSince is the end of what was printed to a stream after an offset.
 func (c *chunk) printedSince(s output.Stream, from, most int64) string {
-	r := c.a.Output.Open(context.Background(), output.Query{Stream: s, Offset: max(from, c.a.Output.Size(s)-most)})
+	return endOfLog(c.a.Output, s, from, most)
+}
+
+func endOfLog(log *output.Output, s output.Stream, from, most int64) string {
+	r := log.Open(context.Background(), output.Query{Stream: s, Offset: max(from, log.Size(s)-most)})
 	defer r.Close()
 	text, err := io.ReadAll(r)
 	if err != nil {

@@ -21,8 +21,9 @@ var (
 // mesonFailure is a test that Meson has not called passed or skipped.
 type mesonFailure struct {
 	junit.Result
-	known bool // the report has it or its subtests: else a test has printed that line
-	taken bool // a case of the report stands for it
+	how   string // its program ended
+	known bool   // the report has it or its subtests: else a test has printed that line
+	taken bool   // a case of the report stands for it
 }
 
 type mesonFailures []mesonFailure
@@ -56,12 +57,12 @@ func readMeson(printed string) (all mesonFailures) {
 			why = cmp.Or(why, firstComplaint(log))
 		}
 		t.Message = strings.TrimSpace(why + "\n" + strings.TrimSuffix("Meson says "+word+", "+how, ", ") + "\n" + log)
-		all = append(all, mesonFailure{Result: t})
+		all = append(all, mesonFailure{Result: t, how: how})
 	}
 	return all
 }
 
-// take notes a case of the report, and adds what that lacks: a reason, that its test should fail, or that it ran out of time,
+// take notes a case of the report, and adds what that lacks: a reason, a signal, that its test should fail, or that it ran out of time,
 // which Meson 1.0 calls passed.
 func (all mesonFailures) take(t *junit.Result) {
 	const rounded = 0.01 // seconds
@@ -77,6 +78,9 @@ func (all mesonFailures) take(t *junit.Result) {
 		case f.taken || !f.Verdict.Bad():
 		case itself && f.Verdict == labmesh.TestTimeout && t.Seconds >= f.Seconds-rounded:
 			f.taken, t.Verdict, t.Message = true, f.Verdict, f.Message
+			return
+		case itself && f.Verdict == labmesh.TestCrashed && t.Verdict.Bad():
+			f.taken, t.Message = true, strings.TrimSpace(f.how+"\n"+t.Message)
 			return
 		case t.Verdict.Bad() && (itself || f.Verdict == labmesh.TestFailed || strings.Contains(f.Message, " SIGABRT")): // GLib aborts after a failure
 			f.taken, t.Message = true, cmp.Or(t.Message, f.Message)

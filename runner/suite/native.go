@@ -37,6 +37,19 @@ func nativeReason(printed string) string {
 	return strings.Join(strings.Fields(said[len(said)-1]), " ")
 }
 
+// runtimeFatal is the line with which V8, Ruby, Python or Rust begins to tell of its death, up to an address.
+var runtimeFatal = regexp.MustCompile(`(?m)^((?:FATAL ERROR:|Fatal Python error:|fatal runtime error:|\S+ \[BUG\]) .*?)(?: at 0x\w+)?$`)
+
+// fatalDump is the last such line of an output, and the output from there on; "" where it has none.
+func fatalDump(printed string) (why, dump string) {
+	all := runtimeFatal.FindAllStringSubmatchIndex(printed, -1)
+	if all == nil {
+		return "", ""
+	}
+	at := all[len(all)-1]
+	return printed[at[2]:at[3]], printed[at[0]:]
+}
+
 // sanitizerReport is an output from the report on by which a sanitizer has ended its program; "" where none has.
 func sanitizerReport(printed string) string {
 	printed = tail(printed, nativeReportWithin)

@@ -19,30 +19,42 @@ import (
 var (
 	nodeEnded  = regexp.MustCompile(`^\s*[✔✖﹣▶] `)
 	nodeRaised = regexp.MustCompile(`(?m)^\W*((?:\w+ )?\w*(?:Error|Exception)\b.*: .+)$`)
+	nodeSignal = regexp.MustCompile(`\bsignal: '(SIG\w+)'`) // in its report
 )
 
 // fileSays is what the program of a test file printed that failed as a whole, with the reason first: Node runs each file as a
-// program, and its report says no more than that one failed. name is how the runner calls the file.
-func (c *commandRun) fileSays(name string) string {
+// program, and its report says no more than that one failed, and of which signal.
+func (c *commandOutput) fileSays(t junit.Result) string {
 	const within = 1 << 20
 	var said strings.Builder
-	for line := range strings.Lines(c.printedSince(output.Stdout, c.from[0], within)) {
+	for line := range strings.Lines(c.endOf(output.Stdout, within)) {
 		switch {
 		case !nodeEnded.MatchString(line):
 			said.WriteString(line)
 			continue
-		case !strings.Contains(line, name+" "):
+		case !strings.Contains(line, t.Name+" "):
 			said.Reset()
 			continue
 		}
 		text := strings.TrimSpace(said.String())
-		reason := text[strings.LastIndexByte(text, '\n')+1:]
-		if raised := nodeRaised.FindStringSubmatch(text); raised != nil {
-			reason = raised[1]
-		}
-		return cmp.Or(strings.TrimSpace(reason+"\n"+text), c.mentions(name))
+		return cmp.Or(strings.TrimSpace(nodeEnding(text, t.Message)+"\n"+text), c.mentions(t.Name))
 	}
 	return ""
+}
+
+// nodeEnding is why the program of a file has failed, by what it printed and what the report says.
+func nodeEnding(printed, reported string) string {
+	if signal := nodeSignal.FindStringSubmatch(reported); signal != nil {
+		why, _ := fatalDump(printed)
+		return "it crashed: " + signal[1] + afterColon(cmp.Or(nativeReason(printed), why))
+	}
+	if thrown, _, _ := strings.Cut(fromFatalError(printed), "\n"); thrown != "" {
+		return thrown
+	}
+	if raised := nodeRaised.FindStringSubmatch(printed); raised != nil {
+		return raised[1]
+	}
+	return printed[strings.LastIndexByte(printed, '\n')+1:]
 }
 
 // nodeLate is how Node says that something was thrown after its test had ended, with the place of the test where that is known.

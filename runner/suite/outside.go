@@ -31,7 +31,7 @@ var (
 		`SUMMARY: (?:(?:Thread|Leak)Sanitizer: |AddressSanitizer: \d+ byte\(s\) leaked)`,        // these let the tests go on
 	}
 
-	outsideTests = regexp.MustCompile(`(?m)^ *(?:(` + strings.Join(reasonBelow, "|") + `)|(` + reasonAbove + `)|` + strings.Join(reasonWithin, "|") + `).*`)
+	outsideTests = regexp.MustCompile(`^ *(?:(` + strings.Join(reasonBelow, "|") + `)|(` + reasonAbove + `)|` + strings.Join(reasonWithin, "|") + `)`)
 )
 
 // unindentedError is one that Playwright prints outside of a test.
@@ -45,18 +45,27 @@ func standsForOutside(t junit.Result) bool {
 
 // failedOutside says what has failed by an output besides tests, with the reason first; "" where nothing reads so.
 func failedOutside(said string) string {
-	at := outsideTests.FindStringSubmatchIndex(said)
-	if at == nil || strings.Contains(said, "Testing stopped early after") { // Playwright counts that as such an error
+	const within = 64 << 10                                    // bytes below such a line that may have its reason
+	if strings.Contains(said, "Testing stopped early after") { // Playwright counts that as such an error
 		return ""
 	}
-	var reason string
-	switch below, above := at[2] >= 0, at[4] >= 0; {
-	case below:
-		reason = firstComplaint(said[at[1]:])
-	case above:
-		reason = firstComplaint(unindentedError.FindString(said[:at[0]]))
+	end := 0
+	for line := range strings.Lines(said) { // much faster than one search of all
+		end += len(line)
+		m := outsideTests.FindStringSubmatch(line)
+		if m == nil {
+			continue
+		}
+		var reason string
+		switch below, above := m[1] != "", m[2] != ""; {
+		case below:
+			reason = firstComplaint(said[end:min(end+within, len(said))])
+		case above:
+			reason = firstComplaint(unindentedError.FindString(said[:end]))
+		}
+		return strings.TrimSpace(reason + "\n" + strings.TrimPrefix(strings.Trim(line, " \r\n!>"), mavenMark))
 	}
-	return strings.TrimSpace(reason + "\n" + strings.TrimPrefix(strings.Trim(said[at[0]:at[1]], " \r!>"), mavenMark))
+	return ""
 }
 
 // withReasonFirst is a message whose first line is taken for its reason, though the errors of tests that failed may follow.

@@ -17,7 +17,7 @@ func readReports(path string, f func(junit.Result)) error {
 	if err != nil {
 		return err
 	}
-	if info.Mode().IsRegular() {
+	if info.Mode().IsRegular() && info.Size() > 0 { // a shell or Mocha makes an empty one before any test runs
 		file, err := os.Open(path)
 		if err != nil {
 			return err
