@@ -19,6 +19,9 @@ const (
 
 var stackBegins = regexp.MustCompile(`\n(goroutine \d+ |(Current thread|Thread) 0x)`)
 
+// goDied begins the message of a Go program that has died outside of its tests.
+var goDied = regexp.MustCompile(`\A.*\b(panic|fatal error): `)
+
 // ginkgoSpec ends the stack of a spec. The test that runs it only waits.
 var ginkgoSpec = regexp.MustCompile(`\ncreated by \S+/ginkgo/\S+\.runNode\n`)
 
@@ -31,6 +34,8 @@ func Excerpt(text, test string, v labmesh.TestVerdict) string {
 		parts[0] = withOneStack(parts[0], test, v)
 	case strings.Count(text, "\n") < FailureLines:
 		return text
+	case v == labmesh.TestError && goDied.MatchString(text):
+		parts[0] = withOneStack(parts[0], test, v)
 	default:
 		parts[0] = aroundReason(parts[0], junit.Reason(text))
 	}

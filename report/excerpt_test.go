@@ -20,6 +20,7 @@ func TestAnExcerptShowsWhereATestFailed(t *testing.T) {
 		"HERE\n" + idle + "Thread 0x2:\n  HERE in test_a":                                                        labmesh.TestTimeout,
 		"HERE\ngoroutine 1 :\ntest_a\n\ngoroutine 2 :\nHERE\ncreated by x/ginkgo/v2/internal.(*Suite).runNode\n": labmesh.TestTimeout,
 		"HERE: all goroutines are asleep\n\ngoroutine 1 :\nmain\n\ngoroutine 2 :\nHERE test_a":                   labmesh.TestCrashed,
+		"HERE: panic: x\n" + noise + "panic: x\n\ngoroutine 1 [running]:\nHERE\n" + noise:                        labmesh.TestError,
 		"HERE\n" + noise + "HERE": labmesh.TestTimeout,
 	} {
 		if got := Excerpt(text, "A::test_a", v); strings.Count(got, "HERE") != 2 || strings.Count(got, "\n") > FailureLines+3 {
