@@ -126,7 +126,7 @@ func TestWhatEndsOrFailsAProgramIsSeenBesideAFailedTest(t *testing.T) {
 	}
 }
 
-// The lines are those of GoogleTest 1.12, CTest 3.25, Node 20, Mocha 12, Jest 30 and RSpec 3.12.
+// The lines are those of GoogleTest 1.12, CTest 3.25, Node 20, Deno 2, Mocha 12, Jest 30 and RSpec 3.12.
 func TestACommandThatEndsEarlySaysWhereAndWhy(t *testing.T) {
 	t.Parallel()
 	const (
@@ -147,6 +147,7 @@ func TestACommandThatEndsEarlySaysWhereAndWhy(t *testing.T) {
 		"an exit amid a test":  {amid, "", "exit 0", "error: the command ended with exit code 0 while running A.Dies"},
 		"a test that hangs":    {amid + long, "", "exec sleep 600", "timeout: the command was ended while running A.Dies: it ran longer than 5s"},
 		"a long dump":          {"", "a.rb:1: [BUG] Segmentation fault at 0x37\n" + long, "kill -ABRT $$", "crashed: the command crashed: SIGABRT: a.rb:1: [BUG] Segmentation fault"},
+		"the heap of Deno":     {"", "#\n# Fatal JavaScript out of memory: Reached heap limit\n#\n", "kill -TRAP $$", "crashed: the command crashed: SIGTRAP: Fatal JavaScript out of memory: Reached heap limit"},
 		"an empty report":      {long, "loading\nno db\n", ": >$1; exit 3", "error: no report; the last line on stderr: no db"},
 		"a usage":              {"", "Usage: tool\nSee the manual.\n", "exit 2", "error: the command ended with exit code 2 and wrote no report: it has stopped early, or does not take {junit} as the path for JUnit XML or for a directory of such files"},
 		"an exit under Jest":   {"", "  ●  process.exit called with \"3\"\n\n  at a.x:1\n", "exit 3", `error: process.exit called with "3"`},

@@ -38,7 +38,7 @@ func nativeReason(printed string) string {
 }
 
 // runtimeFatal is the line with which V8, Ruby, Python or Rust begins to tell of its death, up to an address.
-var runtimeFatal = regexp.MustCompile(`(?m)^((?:FATAL ERROR:|Fatal Python error:|fatal runtime error:|\S+ \[BUG\]) .*?)(?: at 0x\w+)?$`)
+var runtimeFatal = regexp.MustCompile(`(?m)^((?:FATAL ERROR:|# Fatal \w+ out of memory:|Fatal Python error:|fatal runtime error:|\S+ \[BUG\]) .*?)(?: at 0x\w+)?$`)
 
 // fatalDump is the last such line of an output, and the output from there on; "" where it has none.
 func fatalDump(printed string) (why, dump string) {
@@ -47,7 +47,7 @@ func fatalDump(printed string) (why, dump string) {
 		return "", ""
 	}
 	at := all[len(all)-1]
-	return printed[at[2]:at[3]], printed[at[0]:]
+	return strings.TrimPrefix(printed[at[2]:at[3]], "# "), printed[at[0]:]
 }
 
 // sanitizerReport is an output from the report on by which a sanitizer has ended its program; "" where none has.
