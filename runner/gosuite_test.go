@@ -10,6 +10,7 @@ import (
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/internal/must"
+	"github.com/labmesh/labmesh/junit"
 	"github.com/labmesh/labmesh/runner/suite"
 )
 
@@ -220,9 +221,13 @@ func TestASubtestThatPanicsSaysWhy(t *testing.T) {
 import "testing"
 func TestA(t *testing.T) { t.Run("bad", (*testing.T).Fail); t.Run("g", func(t *testing.T) { t.Run("s", func(*testing.T) { panic("boom") }) }) }
 func TestB(t *testing.T) { t.Run("bad", (*testing.T).Fail); panic("boom") }
-`}, suite.Config{Framework: suite.Go, Cases: ids(".::TestA .::TestB")})
-	for name, want := range map[string]bool{"TestA": true, "TestA/g/s": true, "TestA/g": false, "TestA/bad": false, "TestB": true, "TestB/bad": false} {
-		if c := got.cases[".::"+name]; !c.Verdict.Bad() || strings.Contains(c.Message, "panic: boom") != want {
+func TestC(t *testing.T) { t.Run("logs", func(t *testing.T) { t.Log("a step"); panic("boom") }) }
+func TestD(t *testing.T) { t.Run("checks", func(t *testing.T) { t.Error("it is nil"); panic("boom") }) }
+`}, suite.Config{Framework: suite.Go, Cases: ids(".::TestA .::TestB .::TestC .::TestD")})
+	for name, want := range map[string]bool{
+		"TestA": true, "TestA/g/s": true, "TestA/g": false, "TestA/bad": false, "TestB": true, "TestB/bad": false, "TestC/logs": true, "TestD/checks": false,
+	} {
+		if c := got.cases[".::"+name]; !c.Verdict.Bad() || strings.Contains(junit.Reason(c.Message), "panic: boom") != want {
 			t.Errorf("%s: %+v", name, c)
 		}
 	}

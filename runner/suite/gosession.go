@@ -187,8 +187,9 @@ func (s *goSession) ofTest(t *goTest, top string, e goEvent) {
 func (s *goSession) end(t *goTest, top string, e goEvent) {
 	v := verdict{file: s.dirOf, name: e.Test, seconds: e.Elapsed, log: span(output.Stdout, t.from, s.c.log.at)}
 	v.verdict = map[string]labmesh.TestVerdict{"pass": labmesh.TestPassed, "fail": labmesh.TestFailed, "skip": labmesh.TestSkipped}[e.Action]
+	dir := filepath.Join(s.c.a.Work(), filepath.FromSlash(s.dirOf))
 	if k := t.texts[e.Test]; k != nil && e.Action != "pass" {
-		switch dir := filepath.Join(s.c.a.Work(), filepath.FromSlash(s.dirOf)); {
+		switch {
 		case t.panics:
 			v.message = strings.TrimSpace(k.ofDeath(s.c.a.Secrets))
 		case e.Action == "skip":
@@ -200,7 +201,8 @@ func (s *goSession) end(t *goTest, top string, e goEvent) {
 	if e.Action == "fail" && t.panics && e.Test == top {
 		s.panic, v.verdict = s.panic || s.want.of(top) != "", labmesh.TestCrashed
 		why := goEnding(process.Exit{}, nil, v.message)
-		if sub := t.panicked(top); sub != nil && !strings.Contains(v.message, "created by testing.(*T).Run in goroutine 1\n") { // that is the test itself
+		itself := strings.Contains(v.message, "created by testing.(*T).Run in goroutine 1\n")
+		if sub := t.panicked(top); sub != nil && !itself && !s.c.sources.hasCheck(dir, sub.message) {
 			sub.message = why + "\n" + sub.message
 		}
 		v.message = fmt.Sprintf("crashed while running %s: %s\n%s", top, why, v.message)

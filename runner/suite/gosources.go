@@ -35,7 +35,23 @@ func newGoSources() *goSources {
 // reasonFirst has the output of a test that did not pass begin with why: the first line that a check has written, or else the last
 // that is not known to be a mere log, or else its last words. A test may have printed much before.
 func (s *goSources) reasonFirst(dir, text string) string {
-	from, own, logged := -1, false, -1
+	from, logged, own := s.checkIn(dir, text)
+	if from < 0 && logged < 0 {
+		return lastWordsFirst(text)
+	}
+	if from < 0 {
+		from = logged
+	}
+	if from == 0 || !own && strings.Contains(text, "WARNING: DATA RACE") {
+		return text
+	}
+	return junit.Reason(text[from:]) + "\n\n" + text
+}
+
+// checkIn is where the output of a test has such a line, and its last log before that; -1 for none. own says that the source of
+// the former is in dir.
+func (s *goSources) checkIn(dir, text string) (from, logged int, own bool) {
+	from, logged = -1, -1
 	all := goLogged.FindAllStringSubmatchIndex(text, -1)
 	for _, m := range all {
 		source := s.line(filepath.Join(dir, text[m[2]:m[3]]), text[m[4]:m[5]])
@@ -48,16 +64,13 @@ func (s *goSources) reasonFirst(dir, text string) string {
 			break
 		}
 	}
-	if from < 0 && logged < 0 {
-		return lastWordsFirst(text)
-	}
-	if from < 0 {
-		from = logged
-	}
-	if from == 0 || !own && strings.Contains(text, "WARNING: DATA RACE") {
-		return text
-	}
-	return junit.Reason(text[from:]) + "\n\n" + text
+	return from, logged, own
+}
+
+// hasCheck reports whether the output of a test in dir may say why it has failed.
+func (s *goSources) hasCheck(dir, text string) bool {
+	from, _, _ := s.checkIn(dir, text)
+	return from >= 0 || strings.Contains(text, raceLine)
 }
 
 // line is "" where there is no such line.
