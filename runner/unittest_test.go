@@ -255,3 +255,15 @@ class B(unittest.TestCase):
 		got.want(t, "test_a.py::", labmesh.TestError, "untidy")
 	}
 }
+
+func TestAFailureAmidManySkippedSubtestsIsTheReason(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "python3")
+	got := runChunk(t, map[string]string{"test_a.py": `import unittest
+class A(unittest.TestCase):
+    def test_a(self):
+        for i in range(9000):
+            with self.subTest(i=i): self.fail("as asked") if i == 4000 else self.skipTest("not here")
+`}, suite.Config{Framework: suite.Unittest, Cases: ids("test_a.py::A::test_a")})
+	got.want(t, "test_a.py::A::test_a", labmesh.TestFailed, "AssertionError: as asked")
+}

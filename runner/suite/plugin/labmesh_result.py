@@ -187,8 +187,9 @@ class Result(unittest.TextTestResult):
         else:
             self.begin(own, verdict in ("failed", "error"))  # unless it has: some are skipped without a start
             entry = self.ended[name]
+            first = entry[0] == "skipped" and verdict in ("failed", "error")  # many subtests may have said why they skip
             entry[0] = max(entry[0], verdict, key=RANKS.index)
-            entry[1].append(text)
+            entry[1].insert(0 if first else len(entry[1]), text)
         if shown:
             self.out.write("=" * 70 + "\n%s: %s\n" % (verdict, name or test) + RULE + text + "\n" + RULE)
             self.out.flush()
