@@ -56,13 +56,7 @@ func Reason(message string) string {
 	if m := stated.FindStringSubmatch(text); m != nil {
 		return m[1]
 	}
-	if at := captured.FindStringIndex("\n" + text); at != nil && strings.TrimSpace(text[:at[0]]) != "" {
-		text = text[:at[0]]
-	}
-	if before, _, more := strings.Cut(text, takenDown); more {
-		text = before // what was wrong first
-	}
-	text = inPhase.ReplaceAllString(text, "$1\nE ")
+	text = inPhase.ReplaceAllString(FirstFailure(text), "$1\nE ")
 	text = goBuilds.ReplaceAllString(cutHere.ReplaceAllString(text, ""), "")
 	for _, read := range []func(string) string{ofPytest, ofGroup, ofNotebook, ofDoctest, ofTraceback, ofOthers, ofGo} {
 		if reason := read(text); reason != "" {
@@ -70,6 +64,15 @@ func Reason(message string) string {
 		}
 	}
 	return strings.TrimSuffix(stamp.ReplaceAllString(withValues(fromFirstLine(text)), ""), LastWords)
+}
+
+// FirstFailure is a message without what its test has printed, and without a tear-down that has failed after it.
+func FirstFailure(message string) string {
+	if at := captured.FindStringIndex("\n" + message); at != nil && strings.TrimSpace(message[:at[0]]) != "" {
+		message = message[:at[0]]
+	}
+	message, _, _ = strings.Cut(message, takenDown)
+	return message
 }
 
 // fromFirstLine is a text from the first line on that says something.

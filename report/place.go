@@ -8,14 +8,16 @@ import (
 	"strings"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/junit"
 	"github.com/labmesh/labmesh/suite"
 )
 
 // How frameworks print where a failure was raised.
 var (
-	pytestAt = regexp.MustCompile(`(?m)^(\S+?\.py):(\d+): `)
+	pytestAt = regexp.MustCompile(`(?m)^(\S+?\.py):(\d+)(?:: |$)`)
 	pythonAt = regexp.MustCompile(`File "([^"\n]+)", line (\d+)`)
 	goAt     = regexp.MustCompile(`(?m)^\s*(\S+?\.go):(\d+)(?::| |$)`)
+	goFrame  = regexp.MustCompile(`(?m)^\t(\S+?\.go):(\d+)(?: |$)`)
 	anyAt    = regexp.MustCompile(`(?:file://)?([\w@./+-]+\.(\w+)):(\d+)`)
 )
 
@@ -30,32 +32,53 @@ func place(res *suite.Result) (file string, line int) {
 	if res.Case.File == "" {
 		return "", 0
 	}
+	died := last.Verdict == labmesh.TestCrashed || last.Verdict == labmesh.TestTimeout
 	if last.Framework == "go" || path.Ext(own) != ".py" && goAt.MatchString(message) {
-		for _, m := range goAt.FindAllStringSubmatch(message, -1) {
-			if at := goFile(own, m[1]); at != "" {
-				return at, number(m[2])
-			}
-		}
-		return "", 0 // a package is a directory
+		return ofGo(own, message, died)
 	}
 	if path.Ext(own) != ".py" {
 		return ofCommand(own, message)
 	}
-	for _, form := range []*regexp.Regexp{pytestAt, pythonAt} {
-		for _, m := range form.FindAllStringSubmatch(message, -1) {
-			if m[1] != own && !strings.HasSuffix(m[1], "/"+own) {
-				continue
-			}
-			line = number(m[2]) // tracebacks end where it was raised
-			if last.Verdict == labmesh.TestCrashed || last.Verdict == labmesh.TestTimeout {
-				break // stacks begin there
-			}
-		}
-		if line > 0 {
-			break
+	return own, ofPython(own, message, died)
+}
+
+// ofGo is the place that the reason names, or the top of the stack of a test that has died, or else the first that a message has.
+func ofGo(pkg, message string, died bool) (file string, line int) {
+	places := goAt.FindAllStringSubmatch(junit.Reason(message), 1)
+	if died {
+		places = goFrame.FindAllStringSubmatch(message, -1)
+	}
+	for _, m := range append(places, goAt.FindAllStringSubmatch(message, -1)...) {
+		if at := goFile(pkg, m[1]); at != "" {
+			return at, number(m[2])
 		}
 	}
-	return own, line
+	return "", 0 // a package is a directory
+}
+
+// ofPython is the innermost line of a file in the failure that has the reason.
+func ofPython(own, message string, died bool) (line int) {
+	if died {
+		return lineIn(own, pythonAt.FindAllStringSubmatch(message, -1)) // stacks begin there
+	}
+	failure := junit.FirstFailure(message)
+	traceback := failure
+	if reason := junit.Reason(message); reason != "" {
+		traceback, _, _ = strings.Cut(failure, "\n"+reason) // unittest goes on with what has failed later
+	}
+	frames := append(pythonAt.FindAllStringSubmatch(traceback, -1), pytestAt.FindAllStringSubmatch(failure, -1)...)
+	slices.Reverse(frames)
+	return lineIn(own, frames)
+}
+
+// lineIn is that of the first of some places that is in a file; 0 where none is.
+func lineIn(file string, places [][]string) int {
+	for _, m := range places {
+		if m[1] == file || strings.HasSuffix(m[1], "/"+file) {
+			return number(m[2])
+		}
+	}
+	return 0
 }
 
 // ofCommand is the first line that a message names in the file of its test, or else in a source that is compiled.

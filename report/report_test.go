@@ -141,6 +141,13 @@ func TestFailuresHaveLines(t *testing.T) {
 		{"pytest", "tests/test_a.py", labmesh.TestFailed, "tests/test_a.py:7: in test_x\n    helper()\ntests/test_a.py:3: in helper\nE   ValueError", "tests/test_a.py:3"},
 		{"pytest", "tests/test_a.py", labmesh.TestTimeout, "it ran longer than 1s\n  File \"/tmp/w/tests/test_a.py\", line 9 in wait\n  File \"/tmp/w/tests/test_a.py\", line 20 in test_x", "tests/test_a.py:9"},
 		{"unittest", "test_a.py", labmesh.TestFailed, "Traceback (most recent call last):\n  File \"/tmp/w/test_a.py\", line 6, in test_x\n    self.assertEqual(1, 2)\nAssertionError: 1 != 2", "test_a.py:6"},
+		{"pytest", "test_a.py", labmesh.TestFailed, "E   assert 0\n\ntest_a.py:7: AssertionError\n--- Captured stderr call ---\ntest_a.py:2: UserWarning: old", "test_a.py:7"},
+		{"pytest", "test_a.py", labmesh.TestFailed, "E   assert 0\n\ntest_a.py:7: AssertionError\nin teardown: fx\nE   OSError\n\ntest_a.py:2: OSError", "test_a.py:7"},
+		{"pytest", "test_a.py", labmesh.TestError, "in setup: file test_a.py, line 3\nE   fixture 'db' not found\n\ntest_a.py:3", "test_a.py:3"},
+		{"unittest", "test_a.py", labmesh.TestFailed, "Traceback (most recent call last):\n  File \"test_a.py\", line 6, in test_x\nAssertionError: x\n\n" +
+			"Traceback (most recent call last):\n  File \"test_a.py\", line 2, in tearDown\nOSError: y", "test_a.py:6"},
+		{"go", "./pkg", labmesh.TestCrashed, "crashed\n    x_test.go:3: a log\npanic: no\n\ngoroutine 7 [running]:\nx.TestX()\n\tpkg/x_test.go:9 +0x1d", "pkg/x_test.go:9"},
+		{"go", "./pkg", labmesh.TestFailed, "    x_test.go:3: a log\nWARNING: DATA RACE\nRead at 0x1 by goroutine 8:\n  x.TestX.func1()\n      pkg/x_test.go:9 +0x1d\n", "pkg/x_test.go:9"},
 		{"unittest", "test_a.py", labmesh.TestFailed, "no line", "test_a.py:0"},
 		{"go", "./pkg", labmesh.TestFailed, "    x_test.go:12: got 1, want 2", "pkg/x_test.go:12"},
 		{"go", ".", labmesh.TestFailed, "    x_test.go:12: \n\tError Trace:\t/tmp/x_test.go:12", "x_test.go:12"},

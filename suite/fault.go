@@ -130,6 +130,7 @@ func holders(results []Result) map[estimate.Work]bool {
 }
 
 func raisedAt(message string) string {
+	message = junit.FirstFailure(message)
 	if all := pytestAt.FindAllString("\n"+message, -1); len(all) > 0 {
 		return all[len(all)-1]
 	}

@@ -212,3 +212,13 @@ func TestCrashesAtOnePlaceAreOneFault(t *testing.T) {
 		t.Errorf("%+v", faults)
 	}
 }
+
+func TestWhatTestsPrintOrTearDownDoesNotMakeThemOneFault(t *testing.T) {
+	t.Parallel()
+	for _, after := range []string{"--- Captured log call ---\ndb.py:3: connected", "in teardown: db\nE   OSError\n\nconftest.py:3: OSError"} {
+		results := ended("pytest", "a.py::t1 failed E   assert 0\n\na.py:9: AssertionError\n"+after, "a.py::t2 failed E   assert 0\n\na.py:12: AssertionError\n"+after)
+		if got := faults(suite.Faults(results, (*suite.Result).Bad)); got != "1 assert 0|1 assert 0|" {
+			t.Errorf("%q: %s", after, got)
+		}
+	}
+}
