@@ -56,7 +56,7 @@ func Reason(message string) string {
 	if m := stated.FindStringSubmatch(text); m != nil {
 		return m[1]
 	}
-	text = inPhase.ReplaceAllString(FirstFailure(text), "$1\nE ")
+	text = inPhase.ReplaceAllString(firstPhase(text), "$1\nE ")
 	text = goBuilds.ReplaceAllString(cutHere.ReplaceAllString(text, ""), "")
 	for _, read := range []func(string) string{ofPytest, ofGroup, ofNotebook, ofDoctest, ofTraceback, ofOthers, ofGo} {
 		if reason := read(text); reason != "" {
@@ -66,8 +66,13 @@ func Reason(message string) string {
 	return strings.TrimSuffix(stamp.ReplaceAllString(withValues(fromFirstLine(text)), ""), LastWords)
 }
 
-// FirstFailure is a message without what its test has printed, and without a tear-down that has failed after it.
+// FirstFailure is the part of a message that its reason is of: without what the test has printed, and what has failed later.
 func FirstFailure(message string) string {
+	return strings.Join(tracebacks(firstPhase(message)), traceback)
+}
+
+// firstPhase is a message without captured output, and without a tear-down that has failed too.
+func firstPhase(message string) string {
 	if at := captured.FindStringIndex("\n" + message); at != nil && strings.TrimSpace(message[:at[0]]) != "" {
 		message = message[:at[0]]
 	}
@@ -158,9 +163,9 @@ func ofDoctest(text string) string {
 	return difference(shown(m[2]), shown(m[1]))
 }
 
-// ofTraceback reads the last traceback. In a message that begins with one, that is the last to which this one led: others are of
-// what failed later, or are quoted.
-func ofTraceback(text string) string {
+// tracebacks are the parts of a text before and after the head of each. In one that begins with a traceback they end with the last
+// to which that led: others are of what failed later, or are quoted.
+func tracebacks(text string) []string {
 	parts := strings.Split(text, traceback)
 	at := len(parts) - 1
 	leadsOn := func(part string) bool {
@@ -171,7 +176,12 @@ func ofTraceback(text string) string {
 			at = i
 		}
 	}
-	for rest := parts[at]; at > 0 && rest != ""; _, rest, _ = strings.Cut(rest, "\n") {
+	return parts[:at+1]
+}
+
+func ofTraceback(text string) string {
+	parts := tracebacks(text)
+	for rest := parts[len(parts)-1]; len(parts) > 1 && rest != ""; _, rest, _ = strings.Cut(rest, "\n") {
 		if rest[0] != ' ' && rest[0] != '\n' {
 			return whole(rest)
 		}

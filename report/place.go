@@ -62,11 +62,7 @@ func ofPython(own, message string, died bool) (line int) {
 		return lineIn(own, pythonAt.FindAllStringSubmatch(message, -1)) // stacks begin there
 	}
 	failure := junit.FirstFailure(message)
-	traceback := failure
-	if reason := junit.Reason(message); reason != "" {
-		traceback, _, _ = strings.Cut(failure, "\n"+reason) // unittest goes on with what has failed later
-	}
-	frames := append(pythonAt.FindAllStringSubmatch(traceback, -1), pytestAt.FindAllStringSubmatch(failure, -1)...)
+	frames := append(pythonAt.FindAllStringSubmatch(failure, -1), pytestAt.FindAllStringSubmatch(failure, -1)...)
 	slices.Reverse(frames)
 	return lineIn(own, frames)
 }

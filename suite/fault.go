@@ -34,16 +34,19 @@ var (
 	timeLike = regexp.MustCompile(`\d+([.:]\d+)+|\d+ ?ms\b|0x[0-9a-f]+`)
 )
 
+// inPackage begins a reason of Go that names a file of tests. Other packages may have one of that name.
+var inPackage = regexp.MustCompile(`^[^\s/]+_test\.go:\d+:`)
+
 // notImported is the reason where the same is missing for all that import it.
 var notImported = regexp.MustCompile(`^(ModuleNotFound|Import)Error: `)
 
 // Faults sorts those of the results that which picks by what they say, in the order of the suite. Failures are one fault where
 // their reasons and the places where they were raised are the same; where a test says why it did not fail, or run, the reason alone counts.
 func Faults(results []Result, which func(*Result) bool) (faults []Fault) {
-	index, hold := map[string]int{}, holders(results)
+	index, hold, told := map[string]int{}, holders(results), panicked(results, which)
 	for i := range results {
 		r := &results[i]
-		if !which(r) {
+		if !which(r) || told[work(r.Case.File, r.Case.Name, "")] {
 			continue
 		}
 		last := r.Last()
@@ -66,6 +69,20 @@ func Faults(results []Result, which func(*Result) bool) (faults []Fault) {
 	return faults
 }
 
+// panicked are the subtests of Go for which the crash of their test stands: it names them, and has the stack.
+func panicked(results []Result, which func(*Result) bool) map[estimate.Work]bool {
+	subs := map[estimate.Work]bool{}
+	for i := range results {
+		if r := &results[i]; r.Verdict == labmesh.TestCrashed && which(r) {
+			line, _, _ := strings.Cut(r.Last().Message, "\n")
+			if _, sub, within := strings.Cut(line, ", in "+r.Case.Name+"/"); within {
+				subs[work(r.Case.File, r.Case.Name+"/"+sub, "")] = true
+			}
+		}
+	}
+	return subs
+}
+
 // cause is what cases have in common that show the same fault, each with a reason of its own.
 func cause(r *Result, reason string) string {
 	message := r.Last().Message
@@ -75,8 +92,11 @@ func cause(r *Result, reason string) string {
 		return timeLike.ReplaceAllString(strings.ReplaceAll(message, r.Case.ID, ""), "") // its stacks say where it was
 	case !r.Verdict.Bad() || notImported.MatchString(reason):
 		return reason
-	case r.Verdict == labmesh.TestFailed && (at == "" || strings.HasPrefix(at, `File "/`) || strings.HasPrefix(at, "\n/")) && ofCheck.MatchString(reason):
+	case r.Verdict == labmesh.TestFailed && (at == "" || strings.HasPrefix(at, `File "/`) || strings.HasPrefix(at, "\n/")) && ofCheck.MatchString(reason),
+		r.Verdict == labmesh.TestFailed && reason == "AssertionError": // of a helper whose asserts pytest has not rewritten
 		return reason + "\n" + r.Case.File + strings.Join(anyAt.FindAllString(message, -1), "")
+	case r.Verdict == labmesh.TestFailed && inPackage.MatchString(reason):
+		at = r.Case.File
 	case at != "" && !strings.Contains(at, r.Case.File): // what all tests go through may name the one that did
 		own := strings.NewReplacer(r.Case.ID, "", r.Case.Name, "")
 		return chance.ReplaceAllString(own.Replace(reason), "#") + "\n" + at

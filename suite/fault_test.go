@@ -222,3 +222,31 @@ func TestWhatTestsPrintOrTearDownDoesNotMakeThemOneFault(t *testing.T) {
 		}
 	}
 }
+
+func TestUnlikeFailuresWithOneReasonAreNotOneFault(t *testing.T) {
+	t.Parallel()
+	raised := func(line int, what string) string {
+		return fmt.Sprintf("Traceback (most recent call last):\n  File \"a.py\", line %d, in f\n%s\n\n", line, what)
+	}
+	down := raised(2, "OSError: down")
+	for framework, lines := range map[string][]string{
+		"unittest": {"a.py::t1 failed " + raised(5, "no") + down, "a.py::t2 failed " + raised(7, "no") + down},
+		"pytest":   {"a.py::t1 failed a.py:5: \nE   AssertionError\n\nh.py:3: AssertionError", "a.py::t2 failed a.py:7: \nE   AssertionError\n\nh.py:3: AssertionError"},
+		"go":       {"./p::TestA failed a_test.go:3: no", "./q::TestA failed a_test.go:3: no"},
+	} {
+		if got := faults(suite.Faults(ended(framework, lines...), (*suite.Result).Bad)); strings.Count(got, "|") != 2 {
+			t.Errorf("%s: %s", framework, got)
+		}
+	}
+}
+
+func TestThePanicOfASubtestIsListedOnce(t *testing.T) {
+	t.Parallel()
+	results := ended("go", "./p::TestA/x failed panic: no", "./p::TestA/y failed a_test.go:3: wrong", "./p::TestA crashed panic: no, in TestA/x\ngoroutine 5")
+	if got := faults(suite.Faults(results, (*suite.Result).Bad)); got != "1 a_test.go:3: wrong|1 panic: no, in TestA/x|" {
+		t.Error(got)
+	}
+	if got := faults(suite.Faults(results, func(r *suite.Result) bool { return r.Verdict == labmesh.TestFailed })); got != "1 panic: no|1 a_test.go:3: wrong|" {
+		t.Errorf("without its test: %s", got)
+	}
+}

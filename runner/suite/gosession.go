@@ -204,6 +204,7 @@ func (s *goSession) end(t *goTest, top string, e goEvent) {
 		itself := strings.Contains(v.message, "created by testing.(*T).Run in goroutine 1\n")
 		if sub := t.panicked(top); sub != nil && !itself && !s.c.sources.hasCheck(dir, sub.message) {
 			sub.message = why + "\n" + sub.message
+			why += ", in " + sub.name // suite/fault.go reads that
 		}
 		v.message = fmt.Sprintf("crashed while running %s: %s\n%s", top, why, v.message)
 	}
