@@ -231,7 +231,7 @@ func TestD(t *testing.T) { t.Run("checks", func(t *testing.T) { t.Error("it is n
 			t.Errorf("%s: %+v", name, c)
 		}
 	}
-	got.want(t, ".::TestC", labmesh.TestCrashed, ", in TestC/logs\n")
+	got.want(t, ".::TestC", labmesh.TestCrashed, "TestC: panic: boom, in TestC/logs\n")
 }
 
 func TestAnExampleThatPanicsSaysWhy(t *testing.T) {

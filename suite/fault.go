@@ -55,8 +55,11 @@ func Faults(results []Result, which func(*Result) bool) (faults []Fault) {
 			continue // what is in it has said why
 		}
 		at := string(r.Verdict) + "\n" + cause(r, reason) + gist(r)
+		died := crashOf(r, reason)
 		if reason == "" {
 			at = "\n" + r.Case.ID
+		} else if died.site != "" {
+			at, reason = died.cause(r), died.reason(false)
 		}
 		n, known := index[at]
 		if !known {
@@ -64,23 +67,12 @@ func Faults(results []Result, which func(*Result) bool) (faults []Fault) {
 			index[at] = n
 			faults = append(faults, Fault{Reason: reason})
 		}
-		faults[n].Cases = append(faults[n].Cases, r)
-	}
-	return faults
-}
-
-// panicked are the subtests of Go for which the crash of their test stands: it names them, and has the stack.
-func panicked(results []Result, which func(*Result) bool) map[estimate.Work]bool {
-	subs := map[estimate.Work]bool{}
-	for i := range results {
-		if r := &results[i]; r.Verdict == labmesh.TestCrashed && which(r) {
-			line, _, _ := strings.Cut(r.Last().Message, "\n")
-			if _, sub, within := strings.Cut(line, ", in "+r.Case.Name+"/"); within {
-				subs[work(r.Case.File, r.Case.Name+"/"+sub, "")] = true
-			}
+		if faults[n].Cases = append(faults[n].Cases, r); len(faults[n].Cases) == 2 && died.site != "" {
+			first := faults[n].Cases[0]
+			faults[n].Reason = crashOf(first, junit.Reason(first.Last().Message)).reason(true)
 		}
 	}
-	return subs
+	return faults
 }
 
 // cause is what cases have in common that show the same fault, each with a reason of its own.
@@ -90,7 +82,7 @@ func cause(r *Result, reason string) string {
 	switch {
 	case r.Verdict == labmesh.TestCrashed, r.Verdict == labmesh.TestTimeout:
 		return timeLike.ReplaceAllString(strings.ReplaceAll(message, r.Case.ID, ""), "") // its stacks say where it was
-	case !r.Verdict.Bad() || notImported.MatchString(reason):
+	case !r.Verdict.Bad() || notImported.MatchString(reason) || strings.HasSuffix(strings.TrimSpace(message), "[build failed]"):
 		return reason
 	case r.Verdict == labmesh.TestFailed && (at == "" || strings.HasPrefix(at, `File "/`) || strings.HasPrefix(at, "\n/")) && ofCheck.MatchString(reason),
 		r.Verdict == labmesh.TestFailed && reason == "AssertionError": // of a helper whose asserts pytest has not rewritten

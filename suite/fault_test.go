@@ -250,3 +250,11 @@ func TestThePanicOfASubtestIsListedOnce(t *testing.T) {
 		t.Errorf("without its test: %s", got)
 	}
 }
+
+func TestWhatKeepsSeveralPackagesFromBuildingIsOneFault(t *testing.T) {
+	t.Parallel()
+	const message = " error # m\n./si.go:52:2: invalid operation\n[build failed]\n"
+	if got := faults(suite.Faults(ended("go", ".::TestA"+message, "./p::TestB"+message), (*suite.Result).Bad)); got != "2 ./si.go:52:2: invalid operation|" {
+		t.Error(got)
+	}
+}

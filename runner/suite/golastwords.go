@@ -14,6 +14,7 @@ var (
 	// goSilent is a line that does not say why a test or its program failed.
 	goSilent = regexp.MustCompile(`^(FAIL(\t|$)|PASS$|--- |exit status \d+$|coverage: |\PL*$)`)
 	exitLine = regexp.MustCompile(`(?m)^exit status .*\S`)
+	passedOn = regexp.MustCompile(` \[recovered(, repanicked)?\]$`) // as package testing does with each panic
 	goStack  = regexp.MustCompile(`(?m)^\S.*\n\t.+\.(go|s):\d+.*$`)
 	// ginkgoRefuses has the first sentence of what Ginkgo says of a suite that is wrongly built. It ends with a link.
 	ginkgoRefuses = regexp.MustCompile(`\n  (\S(?:.|\n  )*?)\.(?: .*)?\n(?:  .*\n|\n)*  Learn more at:\s+http://onsi\.`)
@@ -28,7 +29,7 @@ func died(text string) string {
 			line += next
 		}
 		if crashLine.MatchString(line) {
-			return strings.TrimSpace(line)
+			return passedOn.ReplaceAllString(strings.TrimSpace(line), "")
 		}
 		text = rest
 	}
