@@ -3,11 +3,11 @@ package report
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/junit"
+	"github.com/labmesh/labmesh/suite"
 )
 
 // Lines of a failure that are shown.
@@ -17,13 +17,8 @@ const (
 	contextLines = 10 // before a reason or a stack, and of each stream that pytest has captured
 )
 
-var stackBegins = regexp.MustCompile(`\n(goroutine \d+ |(Current thread|Thread) 0x)`)
-
 // goDied begins the message of a Go program that has died outside of its tests.
 var goDied = regexp.MustCompile(`\A.*\b(panic|fatal error): `)
-
-// ginkgoSpec ends the stack of a spec. The test that runs it only waits.
-var ginkgoSpec = regexp.MustCompile(`\ncreated by \S+/ginkgo/\S+\.runNode\n`)
 
 // Excerpt is the part of a test's message that says most: what the test has printed must not push out where it failed.
 func Excerpt(text, test string, v labmesh.TestVerdict) string {
@@ -62,25 +57,16 @@ func aroundReason(text, reason string) string {
 
 // withOneStack keeps the stack of the thread that crashed, or in which a test hangs.
 func withOneStack(text, test string, v labmesh.TestVerdict) string {
-	first := stackBegins.FindStringIndex(text)
-	if first == nil {
+	before, stack := suite.TellingStack(text, test, v)
+	if stack == "" {
 		return firstAndLast(text, FailureLines)
 	}
-	function := test[strings.LastIndexByte(test, ':')+1:]
-	stacks := strings.Split(text[first[0]+1:], "\n\n")
-	hangs := v == labmesh.TestTimeout || strings.Contains(text[:first[0]], "all goroutines are asleep")
-	own := slices.IndexFunc(stacks, func(stack string) bool {
-		return strings.HasPrefix(stack, "Current thread") || hangs && strings.Contains(stack, function)
-	})
-	if spec := slices.IndexFunc(stacks, ginkgoSpec.MatchString); spec >= 0 && hangs {
-		own = spec
-	}
-	lines := strings.Split(stacks[max(own, 0)], "\n")
+	lines := strings.Split(stack, "\n")
 	lines = lines[:min(len(lines), stackLines)]
-	if more := strings.Count(text[first[0]:], "\n") - len(lines); more > 0 {
+	if more := strings.Count(text[len(before):], "\n") - len(lines); more > 0 {
 		lines = append(lines, fmt.Sprintf("… %d lines more", more))
 	}
-	return firstAndLast(text[:first[0]], contextLines) + "\n" + strings.Join(lines, "\n")
+	return firstAndLast(before, contextLines) + "\n" + strings.Join(lines, "\n")
 }
 
 // firstAndLast is the first line of a text and so many of its last.

@@ -17,7 +17,6 @@ var (
 	pytestAt = regexp.MustCompile(`(?m)^(\S+?\.py):(\d+)(?:: |$)`)
 	pythonAt = regexp.MustCompile(`File "([^"\n]+)", line (\d+)`)
 	goAt     = regexp.MustCompile(`(?m)^\s*(\S+?\.go):(\d+)(?::| |$)`)
-	goFrame  = regexp.MustCompile(`(?m)^\t(\S+?\.go):(\d+)(?: |$)`)
 	anyAt    = regexp.MustCompile(`(?:file://)?([\w@./+-]+\.(\w+)):(\d+)`)
 )
 
@@ -34,7 +33,11 @@ func place(res *suite.Result) (file string, line int) {
 	}
 	died := last.Verdict == labmesh.TestCrashed || last.Verdict == labmesh.TestTimeout
 	if last.Framework == "go" || path.Ext(own) != ".py" && goAt.MatchString(message) {
-		return ofGo(own, message, died)
+		stack := ""
+		if died {
+			_, stack = suite.TellingStack(message, res.Case.Name, last.Verdict)
+		}
+		return ofGo(own, message, stack)
 	}
 	if path.Ext(own) != ".py" {
 		return ofCommand(own, message)
@@ -43,10 +46,10 @@ func place(res *suite.Result) (file string, line int) {
 }
 
 // ofGo is the place that the reason names, or the top of the stack of a test that has died, or else the first that a message has.
-func ofGo(pkg, message string, died bool) (file string, line int) {
+func ofGo(pkg, message, stack string) (file string, line int) {
 	places := goAt.FindAllStringSubmatch(junit.Reason(message), 1)
-	if died {
-		places = goFrame.FindAllStringSubmatch(message, -1)
+	if stack != "" {
+		places = goAt.FindAllStringSubmatch(stack, -1)
 	}
 	for _, m := range append(places, goAt.FindAllStringSubmatch(message, -1)...) {
 		if at := goFile(pkg, m[1]); at != "" {

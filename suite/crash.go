@@ -3,6 +3,7 @@ package suite
 import (
 	"cmp"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/labmesh/labmesh"
@@ -10,29 +11,50 @@ import (
 )
 
 var (
-	// crashedStack is that of the goroutine or thread that has died.
-	crashedStack = regexp.MustCompile(`\n(?:goroutine \d+ .*\[(?:running|syscall).*|Current thread .*)(?:\n.+)+`)
+	stackBegins = regexp.MustCompile(`\n(goroutine \d+ |(Current thread|Thread) 0x)`)
+	// ginkgoSpec ends the stack of a spec, and goWaits is in that of a test which only waits for a subtest or for its turn.
+	ginkgoSpec = regexp.MustCompile(`\ncreated by \S+/ginkgo/\S+\.runNode\n`)
+	goWaits    = regexp.MustCompile(`\ntesting\.\(\*T\)\.(Run|Parallel)\(`)
 	// ownFrame is a frame of the project, of Go or of Python. Other files have absolute paths, or are made up.
 	ownFrame = regexp.MustCompile(`\n\t([^\s/_<]\S*\.go:\d+)|\n  File "([^/<"][^"]*)", line (\d+) in `)
 )
 
-// crash is how a test of Go or Python has died.
+// TellingStack is the stack of the thread that has crashed, or in which a test hangs, and what its message has before all stacks.
+// The stack is "" where it has none.
+func TellingStack(message, test string, v labmesh.TestVerdict) (before, stack string) {
+	first := stackBegins.FindStringIndex(message)
+	if first == nil {
+		return message, ""
+	}
+	before, function := message[:first[0]], test[strings.LastIndexByte(test, ':')+1:]
+	stacks := strings.Split(message[first[0]+1:], "\n\n")
+	hangs := v == labmesh.TestTimeout || strings.Contains(before, "all goroutines are asleep")
+	own := slices.IndexFunc(stacks, func(stack string) bool {
+		return strings.HasPrefix(stack, "Current thread") || hangs && strings.Contains(stack, function) && !goWaits.MatchString(stack)
+	})
+	if spec := slices.IndexFunc(stacks, ginkgoSpec.MatchString); spec >= 0 && hangs {
+		own = spec
+	}
+	return before, stacks[max(own, 0)]
+}
+
+// crash is how a test of Go or Python has died, or was ended.
 type crash struct {
 	what    string // the reason, without the subtest
 	site    string // the innermost line of the project; "" where the message has none
 	subtest string // of Go, in which it was; mostly ""
 }
 
-// crashOf reads a result with its reason. It is zero for one that is no crash, or of a command.
+// crashOf reads a result with its reason. It is zero for one that has neither crashed nor hung, or is of a command.
 func crashOf(r *Result, reason string) (c crash) {
-	if r.Verdict != labmesh.TestCrashed || r.Last().Framework == "junit" {
+	if r.Verdict != labmesh.TestCrashed && r.Verdict != labmesh.TestTimeout || r.Last().Framework == "junit" {
 		return c
 	}
 	what, sub, within := strings.Cut(reason, ", in "+r.Case.Name+"/")
 	if c.what = what; within {
 		c.subtest = r.Case.Name + "/" + sub
 	}
-	stack := crashedStack.FindString(r.Last().Message)
+	_, stack := TellingStack(r.Last().Message, r.Case.Name, r.Verdict)
 	stack = stack[max(strings.LastIndex(stack, "\npanic("), 0):] // above it are those that have passed it on
 	if m := ownFrame.FindStringSubmatch(stack); m != nil {
 		c.site = cmp.Or(m[1], m[2]+":"+m[3])

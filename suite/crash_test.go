@@ -25,3 +25,15 @@ func TestTestsThatOneLineHasCrashedAreOneFault(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestTestsThatHangAtOneLineAreOneFault(t *testing.T) {
+	t.Parallel()
+	const waits = "\n\ngoroutine 5 [chan receive]:\ntesting.(*T).Run(0x1)\n\t/go/testing.go:2\np.TestB(0x1)\n\ta_test.go:6"
+	stuck := func(test string) string {
+		return "\n\ngoroutine 6 [select]:\np.stuck()\n\tl.go:5\np." + test + "()\n\ta_test.go:3"
+	}
+	results := ended("go", "./p::TestA timeout too long"+stuck("TestA"), "./p::TestB timeout too long, in TestB/x"+waits+stuck("TestB.func1"))
+	if got := faults(suite.Faults(results, (*suite.Result).Bad)); got != "2 too long (l.go:5)|" {
+		t.Error(got)
+	}
+}
