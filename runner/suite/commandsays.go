@@ -80,8 +80,8 @@ func fromFatalError(said string) string {
 			return said[at:]
 		}
 	}
-	if end := strings.Index(said, "\n\nNode.js v"); end >= 0 {
-		if at := nodeThrown.FindAllStringIndex(said[:end], -1); at != nil {
+	if before, _, died := strings.Cut(said, "\n\nNode.js v"); died {
+		if at := nodeThrown.FindAllStringIndex(before, -1); at != nil {
 			return said[at[len(at)-1][1]:]
 		}
 	}
@@ -103,11 +103,11 @@ func firstComplaint(said string) string {
 // whyItFailed is the reason of a run that has not ended with 0, by what it printed; "" where that has none.
 func (c *commandOutput) whyItFailed(unreported bool) string {
 	const within = 64 << 10
-	all, said := c.plainAll(), c.plainEnd(within)
-	if from := fromFatalError(all); from != "" {
-		said = from[:min(len(from), within)]
-	}
-	if why := cmp.Or(failedOutside(all), firstComplaint(said)); why != "" || !unreported {
+	all := c.plainAll()
+	fatal := fromFatalError(all)
+	fatal = fatal[:min(len(fatal), within)]
+	thrown, _, _ := strings.Cut(fatal, "\n") // it need not be an error
+	if why := cmp.Or(failedOutside(all), firstComplaint(cmp.Or(fatal, c.plainEnd(within))), thrown); why != "" || !unreported {
 		return why
 	}
 	printed := junit.Text(c.lastOf(output.Stderr, stderrKept)).Plain()

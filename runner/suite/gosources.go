@@ -48,7 +48,7 @@ func (s *goSources) reasonFirst(dir, text string) string {
 	return junit.Reason(text[from:]) + "\n\n" + text
 }
 
-// checkIn is where the output of a test has such a line, and its last log before that; -1 for none. own says that the source of
+// checkIn is where the output of a test has the line of a check, and its last log before that; -1 for none. own says that the source of
 // the former is in dir.
 func (s *goSources) checkIn(dir, text string) (from, logged int, own bool) {
 	from, logged = -1, -1

@@ -154,8 +154,8 @@ func (t *goTest) ofDeath(secrets map[string]string) string {
 	return others.String() + reports.String()
 }
 
-// panicked is the subtest that a panic of the test seems to come from, or nil. Go ends it
-// and then those around it, and prints the panic after the last.
+// panicked is the subtest that a panic of the test seems to come from, or nil. Go ends it and then those around it, and prints
+// the panic after the last.
 func (t *goTest) panicked(top string) (sub *verdict) {
 	for i := len(t.subs) - 1; i >= 0 && t.subs[i].verdict.Bad() && strings.HasPrefix(t.subs[i].name, top+"/"); i-- {
 		sub, top = &t.subs[i], t.subs[i].name
