@@ -28,6 +28,14 @@ func (o *Output) Patient() {
 	}
 }
 
+// ExpectNoReader takes back the [FirstWait]. A reader of the whole that comes is still waited for.
+func (o *Output) ExpectNoReader() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.stdout.missed, o.stderr.missed = wish{}, wish{}
+	o.room.wake()
+}
+
 // Hurry ends all waits of writers: they overwrite unread bytes.
 func (o *Output) Hurry() {
 	o.mu.Lock()

@@ -114,6 +114,9 @@ func newChunk(m Machine, a worker.Attempt, conf Config) (*chunk, error) {
 	if err := a.Share(ownDir); err != nil {
 		return nil, fmt.Errorf("make the chunk's directory: %w", err)
 	}
+	if conf.Suite != "" {
+		a.Output.ExpectNoReader() // a suite follows results, and tests that print much would stand still
+	}
 	c := &chunk{m: m, a: a, conf: conf, dir: newWorkDir(a), label: string(conf.Framework), quarantine: map[string]bool{}, ended: map[string]bool{}, counts: map[labmesh.TestVerdict]int{}, released: map[string]bool{}, starts: starts{}, turn: &turn{}}
 	for _, id := range conf.Quarantine {
 		c.quarantine[id] = true

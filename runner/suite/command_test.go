@@ -11,6 +11,7 @@ import (
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/internal/must"
 	_ "github.com/labmesh/labmesh/internal/onecore"
+	"github.com/labmesh/labmesh/output"
 	"github.com/labmesh/labmesh/process"
 	"github.com/labmesh/labmesh/worker"
 )
@@ -86,6 +87,23 @@ func TestJestAndMochaEndSoonAfterTheirReport(t *testing.T) {
 			last := (*cases)[len(*cases)-1]
 			if took := time.Since(began).Round(time.Minute); took != c.after || last.Verdict != labmesh.TestTimeout || strings.Contains(last.Message, "--forceExit") != (c.after == lingerMax) {
 				t.Errorf("%+v: after %s, %+v", c, took, *cases)
+			}
+		})
+	}
+}
+
+func TestTheOutputOfASuiteWaitsForNoReader(t *testing.T) {
+	t.Parallel()
+	for suite, want := range map[string]time.Duration{"s1": 0, "": output.FirstWait} {
+		synctest.Test(t, func(t *testing.T) {
+			quiet, _ := quietIn(t, t.TempDir(), Config{})
+			a, began := quiet.a, time.Now()
+			a.Task.Spec = &labmesh.Spec{}
+			a.Output.Patient()
+			must.Get(newChunk(mute{}, a, Config{Suite: suite}))(t)
+			a.Output.Write(output.Stdout, make([]byte, output.HeadBytesMax+2*output.TailBytesMax))
+			if took := time.Since(began); took != want {
+				t.Errorf("suite %q: it waited %s, want %s", suite, took, want)
 			}
 		})
 	}
