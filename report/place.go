@@ -45,13 +45,14 @@ func place(res *suite.Result) (file string, line int) {
 	return own, ofPython(own, message, died)
 }
 
-// ofGo is the place that the reason names, or the top of the stack of a test that has died, or else the first that a message has.
+// ofGo is the innermost line of the package in the stack of a test that has died, or else the first place in its reason or message.
 func ofGo(pkg, message, stack string) (file string, line int) {
-	places := goAt.FindAllStringSubmatch(junit.Reason(message), 1)
-	if stack != "" {
-		places = goAt.FindAllStringSubmatch(stack, -1)
+	for _, m := range goAt.FindAllStringSubmatch(stack, -1) { // under -trimpath its paths are those of imports
+		if dir := path.Dir(m[1]); dir == pkg || strings.HasSuffix(dir, "/"+pkg) || strings.HasSuffix(m[1], "_test.go") {
+			return path.Join(pkg, path.Base(m[1])), number(m[2])
+		}
 	}
-	for _, m := range append(places, goAt.FindAllStringSubmatch(message, -1)...) {
+	for _, m := range append(goAt.FindAllStringSubmatch(junit.Reason(message), 1), goAt.FindAllStringSubmatch(message, -1)...) {
 		if at := goFile(pkg, m[1]); at != "" {
 			return at, number(m[2])
 		}

@@ -147,6 +147,7 @@ func TestFailuresHaveLines(t *testing.T) {
 		{"unittest", "test_a.py", labmesh.TestFailed, "Traceback (most recent call last):\n  File \"test_a.py\", line 6, in test_x\nAssertionError: x\n\n" +
 			"Traceback (most recent call last):\n  File \"test_a.py\", line 2, in tearDown\nOSError: y", "test_a.py:6"},
 		{"go", "./pkg", labmesh.TestCrashed, "crashed\n    x_test.go:3: a log\npanic: no\n\ngoroutine 7 [running]:\nx.TestX()\n\tpkg/x_test.go:9 +0x1d", "pkg/x_test.go:9"},
+		{"go", "./pkg", labmesh.TestCrashed, "panic: no\n\ngoroutine 7 [running]:\npanic()\n\truntime/panic.go:8 +0x1\nx.TestX()\n\tex.org/x/pkg/x_test.go:9 +0x1d", "pkg/x_test.go:9"},
 		{"go", "./pkg", labmesh.TestFailed, "    x_test.go:3: a log\nWARNING: DATA RACE\nRead at 0x1 by goroutine 8:\n  x.TestX.func1()\n      pkg/x_test.go:9 +0x1d\n", "pkg/x_test.go:9"},
 		{"unittest", "test_a.py", labmesh.TestFailed, "no line", "test_a.py:0"},
 		{"go", "./pkg", labmesh.TestFailed, "    x_test.go:12: got 1, want 2", "pkg/x_test.go:12"},

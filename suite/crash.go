@@ -1,7 +1,7 @@
 package suite
 
 import (
-	"cmp"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,8 +15,9 @@ var (
 	// ginkgoSpec ends the stack of a spec, and goWaits is in that of a test which only waits for a subtest or for its turn.
 	ginkgoSpec = regexp.MustCompile(`\ncreated by \S+/ginkgo/\S+\.runNode\n`)
 	goWaits    = regexp.MustCompile(`\ntesting\.\(\*T\)\.(Run|Parallel)\(`)
-	// ownFrame is a frame of the project, of Go or of Python. Other files have absolute paths, or are made up.
-	ownFrame = regexp.MustCompile(`\n\t([^\s/_<]\S*\.go:\d+)|\n  File "([^/<"][^"]*)", line (\d+) in `)
+	// Frames that may be of the project. Other files have absolute paths, a version, or are made up.
+	goFrame     = regexp.MustCompile(`\n(\S.*)\n\t([^\s/_<][^\s@]*\.go):(\d+)`)
+	pythonFrame = regexp.MustCompile(`\n  File "([^/<"][^"]*)", line (\d+) in `)
 )
 
 // TellingStack is the stack of the thread that has crashed, or in which a test hangs, and what its message has before all stacks.
@@ -55,11 +56,25 @@ func crashOf(r *Result, reason string) (c crash) {
 		c.subtest = r.Case.Name + "/" + sub
 	}
 	_, stack := TellingStack(r.Last().Message, r.Case.Name, r.Verdict)
-	stack = stack[max(strings.LastIndex(stack, "\npanic("), 0):] // above it are those that have passed it on
-	if m := ownFrame.FindStringSubmatch(stack); m != nil {
-		c.site = cmp.Or(m[1], m[2]+":"+m[3])
-	}
+	c.site = siteOf(stack)
 	return c
+}
+
+// siteOf is the innermost line of the project in a stack; "" where it has none.
+func siteOf(stack string) string {
+	if m := pythonFrame.FindStringSubmatch(stack); m != nil {
+		return m[1] + ":" + m[2]
+	}
+	stack = stack[max(strings.LastIndex(stack, "\npanic("), 0):] // above it are those that have passed it on
+	for _, m := range goFrame.FindAllStringSubmatch(stack, -1) {
+		function, file := m[1], m[2]
+		top, _, _ := strings.Cut(file, "/")
+		ofRuntime := top == "runtime" || strings.HasPrefix(function, "runtime.") // under -trimpath, files of Go have no absolute path
+		if standard := !strings.Contains(top, ".") && strings.HasPrefix(function, path.Dir(file)+"."); !standard && !ofRuntime {
+			return file + ":" + m[3]
+		}
+	}
+	return ""
 }
 
 // reason has the site, and the subtest unless it is to stand for other tests too.
