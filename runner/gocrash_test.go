@@ -197,7 +197,11 @@ func TestAParallelGoTestThatHasEndedIsNotTakenForTheOneThatGoesOn(t *testing.T) 
 func TestAPanicIsNotGivenToTheTestThatSpeaksBeforeItIsPrinted(t *testing.T) {
 	t.Parallel()
 	needProgram(t, "go")
-	for _, then := range []string{`t.Log("here"); close(spoken); time.Sleep(time.Hour)`, `time.AfterFunc(time.Second, func() { close(spoken) })`} {
+	for then, want := range map[string]labmesh.TestVerdict{
+		`t.Log("here"); close(spoken); time.Sleep(time.Hour)`:                       labmesh.TestPassed,
+		`time.AfterFunc(time.Second, func() { close(spoken) })`:                     labmesh.TestPassed,
+		`time.AfterFunc(time.Second, func() { close(spoken) }); t.Error("its own")`: labmesh.TestFailed,
+	} {
 		got := runChunk(t, map[string]string{"go.mod": "module m\n", "a_test.go": `package m
 import ("testing"; "time")
 var both, asked, spoken = false, make(chan int), make(chan int)
@@ -207,6 +211,8 @@ func TestA(t *testing.T) { both = true; t.Parallel(); panic(slow{}) }
 func TestB(t *testing.T) { t.Parallel(); if both { <-asked; ` + then + ` } }
 `}, suite.Config{Framework: suite.Go, Cases: ids(".::TestA .::TestB"), Args: []string{"-parallel=2"}})
 		got.want(t, ".::TestA", labmesh.TestCrashed, "panic: boom")
-		got.want(t, ".::TestB", labmesh.TestPassed, "")
+		if b := got.cases[".::TestB"]; b.Verdict != want || strings.Contains(b.Message, "boom") || want.Bad() && !strings.Contains(b.Message, "its own") {
+			t.Errorf("%s: %+v", then, b)
+		}
 	}
 }

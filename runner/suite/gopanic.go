@@ -28,15 +28,32 @@ func (r *goRepeats) takePanic(printed string, order []string) bool {
 	if text == "" || len(failed) == 0 {
 		return false
 	}
-	inStack := func(top string) bool {
-		return strings.Contains(text, "."+top+"(") || strings.Contains(text, "."+top+".func")
-	}
-	if at := slices.IndexFunc(failed, inStack); at >= 0 {
+	if at := slices.IndexFunc(failed, inStack(text)); at >= 0 {
 		failed = failed[at : at+1]
 	}
 	if h := r.held[failed[0]]; h != nil && len(failed) == 1 {
 		v := &h.all[h.places[failed[0]]]
 		v.verdict, v.message = labmesh.TestCrashed, fmt.Sprintf("crashed while running %s: %s\n%s\n%s", v.name, goEnding(process.Exit{}, nil, text), v.message, text)
 	}
+	return true
+}
+
+// inStack tells of a test whether a stack has its function.
+func inStack(text string) func(top string) bool {
+	return func(top string) bool {
+		return strings.Contains(text, "."+top+"(") || strings.Contains(text, "."+top+".func")
+	}
+}
+
+// takeBack reports whether the panic that follows the failure of a test is that of another, whose verdict waits. It moves it there.
+func (r *goRepeats) takeBack(printed *goText, top string, order []string) bool {
+	text := ownPanic.FindString(printed.String())
+	at := slices.IndexFunc(order, func(other string) bool { return r.held[other] != nil && inStack(text)(other) })
+	if at < 0 || inStack(text)(top) || !r.takePanic(text, order[at:at+1]) {
+		return false
+	}
+	own, _, _ := strings.Cut(printed.String(), text)
+	printed.goPrinted = goPrinted{}
+	printed.add(own)
 	return true
 }

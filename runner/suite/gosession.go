@@ -176,6 +176,9 @@ func (s *goSession) ofTest(t *goTest, top string, e goEvent) {
 		if t.panics && s.tests.runBesides(top) && s.said.last.strayPanic() {
 			t.panics = false
 		}
+		if t.panics && e.Test == top && s.repeats.takeBack(textOf(t.texts, top), top, s.order) {
+			t.panics, s.panic = false, true
+		}
 		if e.Action != "fail" || !t.examplePanics(e.Test) {
 			s.end(t, top, e)
 		}
