@@ -50,9 +50,9 @@ func (g *group) sort() {
 	g.sorted = true
 }
 
-// partFor is the group without the cases that are not for a worker.
+// partFor is the group without the cases that are not for a worker; for nil all of it.
 func (g *group) partFor(w *worker) *group {
-	if !slices.ContainsFunc(g.waiting, w.cannot) {
+	if w == nil || !slices.ContainsFunc(g.waiting, w.cannot) {
 		return g
 	}
 	return &group{waiting: slices.DeleteFunc(slices.Clone(g.waiting), w.cannot), start: g.start}

@@ -110,6 +110,9 @@ type Options struct {
 	// Setups are the seconds that files, and classes as file::Class, take to set up and tear down in each interpreter that runs some of their cases.
 	Setups map[string]float64
 
+	// Built are the workers on which Go packages ran last.
+	Built map[string]labmesh.WorkerID
+
 	// Starts are the programs that files or Go packages name, and that the submitter has. Their tests may fail in any way without one.
 	Starts map[string][]string
 

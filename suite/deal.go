@@ -22,6 +22,7 @@ type pile struct {
 	items  []*item // the longest first
 	start  float64
 	splits bool
+	only   *worker // to which it is left; nil for any
 }
 
 // piece is the most seconds of a pile that one slot must take.
@@ -40,14 +41,16 @@ func guessed(items []*item) (seconds float64) {
 }
 
 // deal is the share of a slot where all that waits is dealt out at once; none where no file is split, or it is too early for that.
-func (p *plan) deal(s slot, order []*group, goal float64) (share []*item) {
+func (p *plan) deal(s slot, order []*group, goal float64, left map[int]*worker) (share []*item) {
 	if p.sure < sureLeast || !s.w.Proved() || p.pieces*p.q.backlog.waiting() > dealMax {
 		return nil
 	}
 	piles, start := make([]pile, len(order)), 0.0
 	for i, g := range order {
-		if piles[i] = (pile{g.waiting, g.start, p.splits(g, goal, len(order))}); piles[i].splits {
+		if piles[i] = (pile{items: g.waiting, start: g.start, splits: p.splits(g, goal, len(order))}); piles[i].splits {
 			start = max(start, g.start)
+		} else {
+			piles[i].only = left[g.waiting[0].group]
 		}
 	}
 	if start == 0 || p.rest() > min(dealStarts*(start+s.start()), chunkSecondsMax) {
@@ -55,6 +58,7 @@ func (p *plan) deal(s slot, order []*group, goal float64) (share []*item) {
 	}
 	slices.SortStableFunc(piles, func(a, b pile) int { return cmp.Compare(b.piece(), a.piece()) })
 	slots, early, late := ledBy(s, p.slots[:p.pieces]), p.rest(), 2*(p.rest()+piles[0].piece())
+	slices.SortStableFunc(piles, leftFirst)
 	for range dealSteps {
 		end := (early + late) / 2
 		if first, all := dealUntil(end, slots, piles); all {
@@ -64,6 +68,17 @@ func (p *plan) deal(s slot, order []*group, goal float64) (share []*item) {
 		}
 	}
 	return share
+}
+
+// leftFirst orders the piles that only one worker is to take before the others.
+func leftFirst(a, b pile) int {
+	switch {
+	case (a.only == nil) == (b.only == nil):
+		return 0
+	case a.only == nil:
+		return 1
+	}
+	return -1
 }
 
 // ledBy are some slots with one of them first. Any other takes the place of the last.
@@ -96,6 +111,9 @@ func dealUntil(end float64, slots []slot, piles []pile) (first []*item, all bool
 
 // take takes what a worker does of a pile in so many seconds at speed 1.
 func (p *pile) take(w *worker, room float64) (taken []*item) {
+	if p.only != nil && p.only != w {
+		return nil
+	}
 	var left []*item
 	room -= p.start
 	for _, it := range p.items {

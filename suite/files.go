@@ -21,11 +21,12 @@ func (p *plan) files(s slot) []*item {
 	goal, _ := p.goal(s)
 	goal *= s.w.Speed()
 	f := &filler{goal: math.Inf(1), room: chunkBytesMax}
-	if share := p.deal(s, order, goal); len(share) > 0 && f.takeAll(share) {
+	left := builders(p)
+	if share := p.deal(s, order, goal, left); len(share) > 0 && f.takeAll(share) {
 		return share
 	}
 	for _, g := range order {
-		switch {
+		switch builder := left[g.waiting[0].group]; {
 		case len(f.items) == 0 && p.splits(g, goal, len(order)):
 			if f.goal = max(goal, splitStarts*g.start); !p.tells(g) {
 				f.goal = (g.seconds-g.start)/slotsFor(p, g, order, goal) + startLeast // an equal share for each: to leave a rest would cost one more start
@@ -40,7 +41,7 @@ func (p *plan) files(s slot) []*item {
 			}
 			f.goal = math.Inf(1)
 			continue
-		case !p.ends(s, g.seconds, g.waiting[0]), len(f.items) > 0 && (f.seconds+g.seconds > goal || len(f.items)+len(g.waiting) > chunkCasesMax):
+		case builder != s.w && (builder != nil || !p.ends(s, g.seconds, g.waiting[0])), len(f.items) > 0 && (f.seconds+g.seconds > goal || len(f.items)+len(g.waiting) > chunkCasesMax):
 			continue
 		}
 		f.seconds += g.start

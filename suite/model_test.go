@@ -35,8 +35,10 @@ type model struct {
 	// mood says which of more cases a chunk takes on, and whether its answer is lost; nil for all
 	mood func(more []string) ([]string, error)
 	// start is what each file of a chunk takes before its first case, at speed 1; nil for nothing
-	start  func(file string) float64
-	begins int // how often one was started with
+	start func(file string) float64
+	// compile is what it takes besides on a worker; nil for nothing
+	compile func(w labmesh.WorkerID, file string) float64
+	begins  int // how often one was started with
 
 	places map[string]int // of the cases in the suite
 	behind int            // cases that ran after one that comes later in the suite, in the same interpreter
@@ -336,7 +338,9 @@ func (m *model) step(r *running) {
 	took, start := t.seconds/r.at.speed, 0.0
 	if m.start != nil && r.file != c.File {
 		r.file, start = c.File, m.start(c.File)/r.at.speed
-		m.begins++
+		if m.begins++; m.compile != nil {
+			start += m.compile(r.at.ID, c.File) / r.at.speed
+		}
 	}
 	var ended func()
 	ended = func() {

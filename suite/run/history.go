@@ -46,13 +46,14 @@ const lastTimes = `SELECT file, name, coalesce(parameters, ''), arg_max(seconds,
 const timed = `verdict IN ('passed', 'failed', 'xfailed', 'xpassed', 'timeout') AND seconds >= 0`
 
 // What the Go packages of a repository took before their first test, its Python files and classes to be set up, and the files of a
-// command in all, as chunks have told.
+// command in all, as chunks have told; and where each ran last.
 // It is the lower quartile: the first run on a machine compiles everything, and says little of the next. The file of a command takes
 // as long as in its two newest runs at least.
 const (
 	packageStart = 1.0 // seconds, where nobody has
 	packageDays  = 30
-	started      = `SELECT s.key, greatest(quantile_disc(s.value::DOUBLE, 0.25), list_min(arg_max(s.value::DOUBLE, t.end_time, 2) FILTER ((t.result->>'framework') = 'command')))
+	started      = `SELECT s.key, greatest(quantile_disc(s.value::DOUBLE, 0.25), list_min(arg_max(s.value::DOUBLE, t.end_time, 2) FILTER ((t.result->>'framework') = 'command'))),
+  arg_max(t.worker_id, t.end_time)
 FROM distributed_tasks AS t, json_each(t.result, '$.starts') AS s
 WHERE t.type = 'test' AND t.end_time > now()::TIMESTAMP - INTERVAL %d DAY AND t.result::VARCHAR LIKE '%%"starts":{%%'
   AND coalesce(t.labels->>'repository', '') = %s AND (t.result->>'framework') = %s GROUP BY ALL`
@@ -74,8 +75,9 @@ WHERE suite = (SELECT arg_max(` + suiteID + `, end_time) FROM chunks) HAVING cou
 type history struct {
 	seconds map[estimate.Work]float64
 	speeds  map[labmesh.WorkerID]float64
-	starts  map[string]float64 // of Go packages, and of files and classes of Python
-	shared  float64            // seconds for the fixtures of a session, in each interpreter
+	starts  map[string]float64          // of Go packages, and of files and classes of Python
+	built   map[string]labmesh.WorkerID // where these ran last
+	shared  float64                     // seconds for the fixtures of a session, in each interpreter
 	err     error
 }
 
@@ -92,7 +94,8 @@ func (e *earlierRuns) askHistory() func([]suite.Case) history {
 		if e.cfg.Framework != Command {
 			h = e.readTimes(fmt.Sprintf(recentTimes, near+e.recent(), historyRuns, speedCases))
 		}
-		h.starts, h.shared = e.readStarts(), e.readNumber(sharedTimes)
+		h.starts, h.built = e.readStarts()
+		h.shared = e.readNumber(sharedTimes)
 		answer <- h
 	})
 	return func(cases []suite.Case) history {
@@ -130,17 +133,18 @@ func (e *earlierRuns) consult(sql string) (api.QueryReply, error) {
 	return reply, err
 }
 
-// readStarts looks up what packages, files and classes take besides their tests.
-func (e *earlierRuns) readStarts() map[string]float64 {
+// readStarts looks up what packages, files and classes take besides their tests, and where they ran last.
+func (e *earlierRuns) readStarts() (starts map[string]float64, built map[string]labmesh.WorkerID) {
 	sql := fmt.Sprintf(started, packageDays, quote(e.cfg.Task.Labels["repository"]), quote(string(e.cfg.Framework)))
 	reply, _ := e.consult(sql) // without an answer the run will show it
-	starts := make(map[string]float64, len(reply.Rows))
+	starts, built = make(map[string]float64, len(reply.Rows)), make(map[string]labmesh.WorkerID, len(reply.Rows))
 	for _, row := range reply.Rows {
-		if len(row) == 2 {
-			starts[asText(row[0])] = asNumber(row[1])
+		if len(row) == 3 {
+			file := asText(row[0])
+			starts[file], built[file] = asNumber(row[1]), labmesh.WorkerID(asText(row[2]))
 		}
 	}
-	return starts
+	return starts, built
 }
 
 // readNumber answers a question about the earlier chunks of a Python suite of the same name; 0 where nobody knows.

@@ -29,7 +29,7 @@ func oldRuns(t *testing.T, branch string) *earlierRuns {
 	t.Helper()
 	db := must.Get(sql.Open("duckdb", ""))(t)
 	t.Cleanup(func() { must.Do(t, db.Close()) })
-	must.Get(db.Exec(`CREATE TABLE distributed_tasks AS SELECT day, 't' || day AS task_id, 'test' AS type, '' AS name, 'ann' AS submitted_by, '{}'::JSON AS config,
+	must.Get(db.Exec(`CREATE TABLE distributed_tasks AS SELECT day, 't' || day AS task_id, 'test' AS type, '' AS name, 'ann' AS submitted_by, 'w' || day AS worker_id, '{}'::JSON AS config,
   now()::TIMESTAMP - to_days(day) AS create_time, create_time AS end_time, '{"framework":"pytest","passed":1,"failed":0}'::JSON AS result,
   json_object('repository', 'r', 'suite', 's' || day, 'branch', if(day = 70, 'work', 'main')) AS labels FROM range(1, 81) AS days(day);
 CREATE TABLE test_results AS SELECT (100 - day) * 100 + since AS id, 's' || day AS suite, task_id, 1 AS try, 'w1' AS worker_id, 'pytest' AS framework, 'tests/it''s.py' AS file,
@@ -118,8 +118,8 @@ func TestWhatTookLongerTwiceHasBecomeSlower(t *testing.T) {
 		for framework, want := range map[Framework]float64{Command: want, Go: 1} { // what Go takes longer is to compile
 			runs.cfg.Framework = framework
 			must.Get(db.Exec("UPDATE distributed_tasks SET result = json_object('framework', ?, 'starts', json_object('a', if(day <= ?, 9, 1)))", string(framework), days))(t)
-			if got := runs.readStarts(); got["a"] != want {
-				t.Errorf("%s after %d runs: %v", framework, days, got)
+			if got, built := runs.readStarts(); got["a"] != want || built["a"] != "w1" {
+				t.Errorf("%s after %d runs: %v, last on %v", framework, days, got, built)
 			}
 		}
 	}

@@ -152,6 +152,7 @@ func (r *runner) all(ctx context.Context) error {
 		Start:       start,
 		Wanted:      wanted,
 		Setups:      before.starts,
+		Built:       before.built,
 		Starts:      r.cfg.Starts,
 		Quarantined: func(id string) bool { return r.cfg.Quarantine.Holds(id, r.link.began) },
 	})
