@@ -19,7 +19,8 @@ var (
 	refusal    = regexp.MustCompile(`(?m)\n(?:(?:\S+: error|ERROR): (.+:\n\s*.+|.+)|([\w.]+Error: .+))$`)
 	rustSays   = regexp.MustCompile(`\Athread '.*' .*panicked at (\S+)\n((?s).+)`)
 	unparsed   = regexp.MustCompile(`\A\nE +File "(.*)", line (\d+)(?:\n.*)*?\nE +((?:Syntax|Indentation|Tab)Error: .*)`)
-	cutHere    = regexp.MustCompile(`\n\[labmesh: \d+ \w+ left out here\]\n.*`) // with the rest of a line
+	unparsedIn = regexp.MustCompile(`\A(?: .*\n)*?  File "(.*)", line (\d+)\n(?:    .*\n)*((?:Syntax|Indentation|Tab)Error: .*)`) // a traceback
+	cutHere    = regexp.MustCompile(`\n\[labmesh: \d+ \w+ left out here\]\n.*`)                                                   // with the rest of a line
 	stated     = regexp.MustCompile(`\n\[labmesh: the reason was: (.*)\]\n`)
 	inGroup    = regexp.MustCompile(`(?m)\n +\| ([\w.]+(?:: .*)?)$`)
 	doctest    = regexp.MustCompile(`\nExpected(?: nothing\n|:\n((?: {4}.*\n|\n)+))Got(?: nothing\n|:\n((?: {4}.*\n)+))`)
@@ -181,6 +182,9 @@ func tracebacks(text string) []string {
 
 func ofTraceback(text string) string {
 	parts := tracebacks(text)
+	if m := unparsedIn.FindStringSubmatch(parts[len(parts)-1]); m != nil {
+		return m[3] + " (" + m[1] + ":" + m[2] + ")"
+	}
 	for rest := parts[len(parts)-1]; len(parts) > 1 && rest != ""; _, rest, _ = strings.Cut(rest, "\n") {
 		if rest[0] != ' ' && rest[0] != '\n' {
 			return whole(rest)

@@ -10,7 +10,9 @@ import (
 func TestTheReasonIsTheLineThatSaysWhatWasWrong(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		"E     File \"a.py\", line 3\nE       def (\nE           ^\nE   SyntaxError: invalid syntax":     "SyntaxError: invalid syntax (a.py:3)",
+		"E     File \"a.py\", line 3\nE       def (\nE           ^\nE   SyntaxError: invalid syntax":                                                                         "SyntaxError: invalid syntax (a.py:3)",
+		"Traceback (most recent call last):\n  File \"t.py\", line 1, in <module>\n    import a\n  File \"a.py\", line 2\n    def (\n        ^\nSyntaxError: invalid syntax": "SyntaxError: invalid syntax (a.py:2)",
+
 		"thread 'a' (7) panicked at src/lib.rs:2:18:\nno sum\n  left: 1":                                 "src/lib.rs:2:18: no sum",
 		"pytest could not collect: exit code 4\nERROR: usage: x\npytest.main(): error: no\n  rootdir: .": "no",
 

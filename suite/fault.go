@@ -37,8 +37,8 @@ var (
 // inPackage begins a reason of Go that names a file of tests. Other packages may have one of that name.
 var inPackage = regexp.MustCompile(`^[^\s/]+_test\.go:\d+:`)
 
-// notImported is the reason where the same is missing for all that import it.
-var notImported = regexp.MustCompile(`^(ModuleNotFound|Import)Error: `)
+// notImported is the reason where the same is missing or broken for all that import it.
+var notImported = regexp.MustCompile(`^(ModuleNotFound|Import)Error: |^(Syntax|Indentation|Tab)Error: .* \(.+\.py:\d+\)$`)
 
 // Faults sorts those of the results that which picks by what they say, in the order of the suite. Failures are one fault where
 // their reasons and the places where they were raised are the same; where a test says why it did not fail, or run, the reason alone counts.

@@ -69,6 +69,10 @@ func TestWhatIsWrongOnceIsOneFault(t *testing.T) {
 	if got := faults(broken); got != "2 ImportError: x|1 SyntaxError: y|" {
 		t.Errorf("not collected: %s", got)
 	}
+	const unparsed = "\nE     File \"lib.py\", line 2\nE   SyntaxError: y"
+	if got := faults(suite.Uncollected([]suite.CollectError{{"a.py", "a.py:1: in <module>" + unparsed}, {"b.py", "b.py:3: in <module>" + unparsed}})); got != "2 SyntaxError: y (lib.py:2)|" {
+		t.Errorf("not parsed: %s", got)
+	}
 }
 
 func TestChecksOfOneLibraryAreFaultsOfTheirOwn(t *testing.T) {

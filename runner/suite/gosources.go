@@ -15,10 +15,12 @@ import (
 const sourceBytesMax = 4 << 20
 
 var (
-	// goLogs is a line that logs, and goEnds one that fails or skips a test.
-	goLogs = regexp.MustCompile(`\.Logf?\(`)
-	goEnds = regexp.MustCompile(`\b(t|tb|tt|f|T\(\))\.(Error|Fatal|Skip)f?\(|\b(?i:assert|require|expect|check)`)
-	// goSays is a call of either kind whose words are spelled out. It has the kind, and what the words begin with.
+	// Lines that log, skip a test, fail it, or may well do so.
+	goLogs   = regexp.MustCompile(`\.Logf?\(`)
+	goSkips  = regexp.MustCompile(`\b(t|tb|tt|f|T\(\))\.Skipf?\(`)
+	goFails  = regexp.MustCompile(`\b(t|tb|tt|f|T\(\))\.(Error|Fatal)f?\(|\b(assert|require)\.\w+\(`)
+	goChecks = regexp.MustCompile(`\b(?i:assert|require|expect|check)`)
+	// goSays is a call of any kind whose words are spelled out. It has the kind, and what the words begin with.
 	goSays = regexp.MustCompile(`\.(Log|Error|Fatal|Skip)f?\("([^"%\\]*)`)
 )
 
@@ -52,15 +54,20 @@ func (s *goSources) reasonFirst(dir, text string) string {
 // the former is in dir.
 func (s *goSources) checkIn(dir, text string) (from, logged int, own bool) {
 	from, logged = -1, -1
+	skipped := false // a clean-up may still fail it
 	all := goLogged.FindAllStringSubmatchIndex(text, -1)
 	for _, m := range all {
 		source := s.line(filepath.Join(dir, text[m[2]:m[3]]), text[m[4]:m[5]])
+		if skipped && !goFails.MatchString(source) {
+			continue
+		}
 		byLibrary := source == "" && own // as when a server shuts down
 		if byLibrary || goLogs.MatchString(source) || len(all) > 1 && !goSays.MatchString(source) && s.onlyLogs(dir, text[m[1]:]) {
 			logged = m[0]
 			continue
 		}
-		if from, own = m[0], source != ""; goEnds.MatchString(source) {
+		from, own = m[0], source != ""
+		if skipped = goSkips.MatchString(source); !skipped && (goFails.MatchString(source) || goChecks.MatchString(source)) {
 			break
 		}
 	}

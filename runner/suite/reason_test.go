@@ -15,7 +15,7 @@ import (
 func TestTheReasonOfAGoTestIsNoLineOfItsLog(t *testing.T) {
 	t.Parallel()
 	sources, dir := newGoSources(), t.TempDir()
-	must.Do(t, os.WriteFile(filepath.Join(dir, "a_test.go"), []byte("t.Log(x)\nt.Errorf(x)\nhelp(t)\nrequire.True(t, x)\ncheckRun(t)\n"), 0o600))
+	must.Do(t, os.WriteFile(filepath.Join(dir, "a_test.go"), []byte("t.Log(x)\nt.Errorf(x)\nhelp(t)\nrequire.True(t, x)\ncheckRun(t)\nt.Skip(x)\n"), 0o600))
 	must.Do(t, os.WriteFile(filepath.Join(dir, "b_test.go"), []byte(`t.Logf("stdout: %s"); t.Log("status"); t.Fatalf("status of %s")`), 0o600))
 	for text, want := range map[string]string{
 		"a_test.go:1: up\n    a_test.go:2: first\n    a_test.go:2: second\n    a_test.go:1: down":     "a_test.go:2: first",
@@ -24,6 +24,8 @@ func TestTheReasonOfAGoTestIsNoLineOfItsLog(t *testing.T) {
 		"a_test.go:5: stdout: x\n    a_test.go:5: bad":                                                "a_test.go:5: bad",
 		"a_test.go:3: bad\n    a_test.go:3: stdout: x":                                                "a_test.go:3: bad",
 		"a_test.go:5: status of x\n    a_test.go:5: next":                                             "a_test.go:5: status of x",
+		"a_test.go:6: no GPU\n    a_test.go:5: down\n    a_test.go:2: leak":                           "a_test.go:2: leak",
+		"a_test.go:1: up\n    a_test.go:6: no GPU\n    a_test.go:5: down":                             "a_test.go:6: no GPU",
 		"noise\n    a_test.go:99: no such line":                                                       "a_test.go:99: no such line",
 		"a_test.go:1: up\n    a_test.go:1: said last":                                                 "a_test.go:1: said last",
 		"starting\ngot 1, want 2\n--- FAIL: TestA (0.00s)":                                            "got 1, want 2",
