@@ -202,11 +202,7 @@ func TestAPanicIsNotGivenToTheTestThatSpeaksBeforeItIsPrinted(t *testing.T) {
 		`time.AfterFunc(time.Second, func() { close(spoken) })`:                     labmesh.TestPassed,
 		`time.AfterFunc(time.Second, func() { close(spoken) }); t.Error("its own")`: labmesh.TestFailed,
 	} {
-		got := runChunk(t, map[string]string{"go.mod": "module m\n", "a_test.go": `package m
-import ("testing"; "time")
-var both, asked, spoken = false, make(chan int), make(chan int)
-type slow struct{}
-func (slow) Error() string { close(asked); <-spoken; return "boom" }
+		got := runChunk(t, map[string]string{"go.mod": "module m\n", "a_test.go": slowPanic + `
 func TestA(t *testing.T) { both = true; t.Parallel(); panic(slow{}) }
 func TestB(t *testing.T) { t.Parallel(); if both { <-asked; ` + then + ` } }
 `}, suite.Config{Framework: suite.Go, Cases: ids(".::TestA .::TestB"), Args: []string{"-parallel=2"}})
@@ -215,4 +211,48 @@ func TestB(t *testing.T) { t.Parallel(); if both { <-asked; ` + then + ` } }
 			t.Errorf("%s: %+v", then, b)
 		}
 	}
+}
+
+// slowPanic is a file of tests with a value whose panic is printed when another test has spoken.
+const slowPanic = `package m
+import ("testing"; "time")
+var both, asked, spoken = false, make(chan int), make(chan int)
+type slow struct{}
+func (slow) Error() string { close(asked); <-spoken; return "boom" }
+func speak(t *testing.T) { <-asked; t.Log("here"); close(spoken); time.Sleep(time.Hour) }
+`
+
+func TestAPanicThatIsOvertakenStaysWithItsTest(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	for name, c := range map[string]struct{ tests, want string }{
+		"after a log": {`func TestA(t *testing.T) { both = true; t.Parallel()
+t.Log("begun")
+panic(slow{}) }
+func TestB(t *testing.T) { t.Parallel(); if both { speak(t) } }`, "TestA: panic: boom\n"},
+		"by a subtest beside it": {`func TestA(t *testing.T) {
+t.Run("x", func(t *testing.T) { t.Parallel(); panic(slow{}) })
+t.Run("y", func(t *testing.T) { t.Parallel(); speak(t) }) }
+func TestB(t *testing.T) {}`, "TestA: panic: boom, in TestA/x\n"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			got := runChunk(t, map[string]string{"go.mod": "module m\n", "a_test.go": slowPanic + c.tests},
+				suite.Config{Framework: suite.Go, Cases: ids(".::TestA .::TestB"), Args: []string{"-parallel=2"}})
+			got.want(t, ".::TestA", labmesh.TestCrashed, c.want)
+			got.want(t, ".::TestB", labmesh.TestPassed, "")
+		})
+	}
+}
+
+// TestOfTwoPanicsAtOnceGoPrintsOne: the other test has failed too, and would have no reason.
+func TestOfTwoPanicsAtOnceGoPrintsOne(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	got := runChunk(t, map[string]string{"go.mod": "module m\n", "a_test.go": slowPanic + `
+func TestA(t *testing.T) { t.Parallel(); panic(slow{}) }
+func TestB(t *testing.T) { t.Parallel(); <-asked; panic("bang") }
+`}, suite.Config{Framework: suite.Go, Cases: ids(".::TestA .::TestB"), Args: []string{"-parallel=2"}})
+	got.want(t, ".::TestA", labmesh.TestFailed, "it may have panicked too")
+	got.want(t, ".::TestB", labmesh.TestCrashed, "panic: bang")
 }

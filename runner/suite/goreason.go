@@ -11,7 +11,8 @@ import (
 
 var (
 	// goLogged begins what a test has said by t.Log, t.Error and the like. Before 1.27 only the source tells which of them it was.
-	goLogged = regexp.MustCompile(`(?m)(?:\A|^ {4})([\pL\pN_.-]+\.go):(\d+):`)
+	// It may follow what the test has printed without a line break.
+	goLogged = regexp.MustCompile(`(?m)(?:\A|(?:^|\S ?) {4})([\pL\pN_.-]+\.go):(\d+):`)
 	// goColour is what Go 1.27 leaves of a colour that a test has printed, and goReset of its end.
 	goColour = regexp.MustCompile(`\x1b?\[\d\d?(;\d+)*m`)
 	goReset  = regexp.MustCompile(`[^\x1b]\[(0|39)m($|[^s\]])`)

@@ -30,6 +30,8 @@ type goRepeats struct {
 	fine  map[string]bool     // tests that ended well
 	after []verdict           // failures of tests that had ended well
 	stray *verdict            // of a test that nobody asked for, and that has ended the program
+
+	panics goPanics
 }
 
 // waits reports whether a verdict on a test is to wait for the end of the package, of which so many tests run. The last one
@@ -60,6 +62,27 @@ func (r *goRepeats) hold(top string, subs []verdict, v verdict) {
 		}
 		old.seconds = seconds
 	}
+}
+
+// heldOn is the verdict that waits on a test or a subtest of it; nil where none does.
+func (r *goRepeats) heldOn(top, name string) *verdict {
+	if h := r.held[top]; h != nil {
+		if at, is := h.places[name]; is {
+			return &h.all[at]
+		}
+	}
+	return nil
+}
+
+// follow takes an event, and returns the verdicts that have waited for a panic alone, and in vain.
+func (r *goRepeats) follow(e goEvent) (all []verdict) {
+	for _, top := range r.panics.take(e) {
+		if h := r.held[top]; h != nil && !r.again && !r.main {
+			all = append(all, h.all...)
+			delete(r.held, top)
+		}
+	}
+	return all
 }
 
 // keepFailures forgets all that waits but the tests that have failed.

@@ -85,6 +85,9 @@ func (s *goSession) event(e goEvent) {
 	if e.Test != "" && e.Action != goTimeout {
 		s.said.last.take(e)
 	}
+	for _, v := range s.repeats.follow(e) {
+		s.say(v)
+	}
 	if e.Action == "build-output" {
 		textOf(s.said.builds, e.ImportPath).Add(e.Output)
 		return
@@ -202,14 +205,12 @@ func (s *goSession) end(t *goTest, top string, e goEvent) {
 		}
 	}
 	if e.Action == "fail" && t.panics && e.Test == top {
-		s.panic, v.verdict = s.panic || s.want.of(top) != "", labmesh.TestCrashed
-		why := goEnding(process.Exit{}, nil, v.message)
-		itself := strings.Contains(v.message, "created by testing.(*T).Run in goroutine 1\n")
-		if sub := t.panicked(top); sub != nil && !itself && !s.c.sources.hasCheck(dir, sub.message) {
-			sub.message = why + "\n" + sub.message
-			why += ", in " + sub.name // suite/fault.go reads that
+		s.panic = s.panic || s.want.of(top) != ""
+		sub := t.panicked(top)
+		if sub != nil && s.c.sources.hasCheck(dir, sub.message) {
+			sub = nil
 		}
-		v.message = fmt.Sprintf("crashed while running %s: %s\n%s", top, why, v.message)
+		panicked(&v, sub, goEnding(process.Exit{}, nil, v.message))
 	}
 	v.properties = t.attributes[e.Test]
 	delete(t.texts, e.Test)
@@ -258,7 +259,10 @@ func (s *goSession) finish(t *goTest, top string, v verdict) {
 	for i := range t.subs {
 		t.subs[i].name = top + s.c.dir.steady(t.subs[i].name[len(top):])
 	}
-	if s.repeats.waits(v, len(s.want)) || t.resumed && len(s.tests) > 0 && failedSilently(t.subs, v) {
+	checked := func(message string) bool {
+		return s.c.sources.hasCheck(filepath.Join(s.c.a.Work(), filepath.FromSlash(s.dirOf)), message)
+	}
+	if doubted := name == top && s.repeats.panics.doubt(t, v, t.resumed && len(s.tests) > 0, checked); doubted || s.repeats.waits(v, len(s.want)) {
 		s.repeats.hold(top, t.subs, v)
 		return
 	}
@@ -305,9 +309,10 @@ func (s *goSession) conclude(exit process.Exit, err error) (alone []string) {
 	case s.repeats.stray != nil && !s.passed && !s.c.halted:
 		s.endedByStray(under, *s.repeats.stray)
 		return nil
-	case s.late != nil || s.panic || s.c.halted:
+	case s.panic, s.late == nil && !s.clean && s.repeats.takePanic(s.order):
+		s.repeats.died()
 		return nil // what was under way besides is to run again
-	case !s.clean && s.repeats.takePanic(s.printedBy(under), s.order), len(under) > 0 && s.endedByEarlier(under):
+	case s.late != nil || s.c.halted, len(under) > 0 && s.endedByEarlier(under):
 		return nil // the same
 	case len(under) == 1:
 		s.crashed(under[0], exit, err)

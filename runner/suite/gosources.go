@@ -63,10 +63,10 @@ func (s *goSources) checkIn(dir, text string) (from, logged int, own bool) {
 		}
 		byLibrary := source == "" && own // as when a server shuts down
 		if byLibrary || goLogs.MatchString(source) || len(all) > 1 && !goSays.MatchString(source) && s.onlyLogs(dir, text[m[1]:]) {
-			logged = m[0]
+			logged = m[2]
 			continue
 		}
-		from, own = m[0], source != ""
+		from, own = m[2], source != ""
 		if skipped = goSkips.MatchString(source); !skipped && (goFails.MatchString(source) || goChecks.MatchString(source)) {
 			break
 		}

@@ -26,6 +26,7 @@ func TestTheReasonOfAGoTestIsNoLineOfItsLog(t *testing.T) {
 		"a_test.go:5: status of x\n    a_test.go:5: next":                                             "a_test.go:5: status of x",
 		"a_test.go:6: no GPU\n    a_test.go:5: down\n    a_test.go:2: leak":                           "a_test.go:2: leak",
 		"a_test.go:1: up\n    a_test.go:6: no GPU\n    a_test.go:5: down":                             "a_test.go:6: no GPU",
+		"a_test.go:1: up\nworking...    a_test.go:2: bad\n    a_test.go:1: down":                      "a_test.go:2: bad",
 		"noise\n    a_test.go:99: no such line":                                                       "a_test.go:99: no such line",
 		"a_test.go:1: up\n    a_test.go:1: said last":                                                 "a_test.go:1: said last",
 		"starting\ngot 1, want 2\n--- FAIL: TestA (0.00s)":                                            "got 1, want 2",
