@@ -162,7 +162,7 @@ func TestSubs(t *testing.T) { t.Run("a", first); t.Run("b", second) }
 func TestAParallelGoTestThatHasEndedIsNotTakenForTheOneThatGoesOn(t *testing.T) {
 	t.Parallel()
 	needProgram(t, "go")
-	const hangs, fails = "time.Sleep(time.Hour)", `t.Error("wrong")`
+	const hangs, fails = "time.Sleep(time.Hour)", "t.Log(`noise`)\nt.Error(`wrong`)"
 	for name, c := range map[string]struct {
 		a, b, arg string
 		timeout   float64
@@ -175,6 +175,7 @@ func TestAParallelGoTestThatHasEndedIsNotTakenForTheOneThatGoesOn(t *testing.T) 
 		"the timeout of Go":      {fails, hangs, "-timeout=4s", 0, labmesh.TestFailed, labmesh.TestTimeout, "test timed out after 4s"},
 		"an exit":                {"t.Skip()", `log.Fatal("no database")`, "-v", 0, labmesh.TestSkipped, labmesh.TestCrashed, "no database"},
 		"a goroutine":            {fails, `go panic("boom"); select {}`, "-v", 0, labmesh.TestFailed, labmesh.TestCrashed, "panic: boom"},
+		"amid a line":            {"", `print("50%"); go panic("boom"); select {}`, "-v", 0, labmesh.TestPassed, labmesh.TestCrashed, ": panic: boom"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -187,6 +188,9 @@ func TestAParallelGoTestThatHasEndedIsNotTakenForTheOneThatGoesOn(t *testing.T) 
 			conf.Cases = ids(".::TestSubs")
 			got = runChunk(t, tree, conf)
 			got.want(t, ".::TestSubs/a", c.first, "")
+			if c.a == fails {
+				got.says(t, ".::TestSubs/a", "wrong")
+			}
 			got.want(t, ".::TestSubs", c.second, c.says)
 			got.want(t, ".::TestSubs", c.second, ", in TestSubs/b\n")
 		})
@@ -211,6 +215,19 @@ func TestB(t *testing.T) { t.Parallel(); if both { <-asked; ` + then + ` } }
 			t.Errorf("%s: %+v", then, b)
 		}
 	}
+}
+
+func TestTheLastWordsOfParallelSubtestsAreThoseSaidLast(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	got := runChunk(t, map[string]string{"go.mod": "module m\n", "a_test.go": `package m
+import ("log"; "testing"; "time")
+func TestA(t *testing.T) {
+	said := make(chan int)
+	t.Run("a", func(t *testing.T) { t.Parallel(); <-said; t.Log("connecting"); log.Fatal("no database") })
+	t.Run("b", func(t *testing.T) { t.Parallel(); t.Log("begun"); close(said); time.Sleep(time.Hour) })
+}`}, suite.Config{Framework: suite.Go, Cases: ids(".::TestA"), Args: []string{"-parallel=2"}})
+	got.want(t, ".::TestA", labmesh.TestCrashed, "no database; go test ended")
 }
 
 // slowPanic is a file of tests with a value whose panic is printed when another test has spoken.

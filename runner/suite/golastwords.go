@@ -16,14 +16,16 @@ var (
 	exitLine = regexp.MustCompile(`(?m)^exit status .*\S`)
 	passedOn = regexp.MustCompile(` \[recovered(, repanicked)?\]$`) // as package testing does with each panic
 	goStack  = regexp.MustCompile(`(?m)^\S.*\n\t.+\.(go|s):\d+.*$`)
+	// diedAmid is a report of the runtime that follows output without a line break, with the first function of its stack.
+	diedAmid = regexp.MustCompile(`((?:panic|fatal error): .*)\n(?:\[signal .*\n)?\n(?:goroutine \d+ .*|runtime stack):\n(.*)`)
 	// ginkgoRefuses has the first sentence of what Ginkgo says of a suite that is wrongly built. It ends with a link.
 	ginkgoRefuses = regexp.MustCompile(`\n  (\S(?:.|\n  )*?)\.(?: .*)?\n(?:  .*\n|\n)*  Learn more at:\s+http://onsi\.`)
 )
 
 // died is the line in which the runtime or Go says that a program has died; "" where there is none.
 func died(text string) string {
-	for text != "" {
-		line, rest, _ := strings.Cut(text, "\n")
+	for left := text; left != ""; {
+		line, rest, _ := strings.Cut(left, "\n")
 		if line == "panic: " { // its value begins with a line break, as those of testify's mocks do
 			next, _, _ := strings.Cut(strings.TrimSpace(rest), "\n")
 			line += next
@@ -31,7 +33,12 @@ func died(text string) string {
 		if crashLine.MatchString(line) {
 			return passedOn.ReplaceAllString(strings.TrimSpace(line), "")
 		}
-		text = rest
+		left = rest
+	}
+	for _, m := range diedAmid.FindAllStringSubmatch(text, -1) {
+		if !strings.HasPrefix(m[2], "runtime/debug.Stack") { // a program logs that, and goes on
+			return strings.TrimSpace(m[1])
+		}
 	}
 	return ""
 }

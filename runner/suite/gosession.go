@@ -172,11 +172,12 @@ func (s *goSession) ofTest(t *goTest, top string, e goEvent) {
 		case strings.HasPrefix(e.Output, "panic: ") && t.failed == e.Test:
 			t.panics = true
 		}
+		t.spoke = e.Test
 		textOf(t.texts, e.Test).take(e)
 	case "attr":
 		t.attribute(e)
 	case "pass", "fail", "skip":
-		if t.panics && s.tests.runBesides(top) && s.said.last.strayPanic() {
+		if t.panics && (e.Test != top || s.tests.runBesides(top)) && s.said.last.strayPanic() {
 			t.panics = false
 		}
 		if t.panics && e.Test == top && s.repeats.takeBack(textOf(t.texts, top), top, s.order) {

@@ -21,6 +21,7 @@ type goTest struct {
 	from   int64 // where its output begins in the log
 	texts  map[string]*goText
 	failed string          // the test or subtest whose failure was said last
+	spoke  string          // the one that Go has given the last line to
 	panics bool            // its program panicked in it
 	subs   []verdict       // of its subtests
 	open   map[string]bool // subtests that run now
@@ -141,17 +142,20 @@ func (t *goTest) text() string {
 	return all.String()
 }
 
-// ofDeath is the same where their program has died. The report of that comes last.
+// ofDeath is the same where their program has died. Its last words come last, and then the report of its death.
 func (t *goTest) ofDeath(secrets map[string]string) string {
-	var others, reports strings.Builder
+	var others, last, reports strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(t.texts)) {
-		if k := t.texts[name]; k.stacks {
+		switch k := t.texts[name]; {
+		case k.stacks:
 			reports.WriteString(k.ofDeath(secrets))
-		} else {
+		case name == t.spoke:
+			last.WriteString(k.String())
+		default:
 			others.WriteString(k.String())
 		}
 	}
-	return others.String() + reports.String()
+	return others.String() + last.String() + reports.String()
 }
 
 // panicked is the subtest that a panic of the test seems to come from, or nil. Go ends it and then those around it, and prints

@@ -169,6 +169,8 @@ func TestCompiledCodeSaysWhyItEndsAProgram(t *testing.T) {
 	for printed, want := range map[string]string{
 		"free(): invalid pointer\nSIGABRT: abort\nPC=0x1\n" + much:                                                                 "SIGABRT: free(): invalid pointer",
 		"Rerunning Suite\n  It is called\n  twice. Do not.\n\n  \x1b[1mLearn more at:\x1b[0m\n  http://onsi.github.io/ginkgo/#a\n": "it ended its program: It is called twice; go test ended with exit code 0",
+		"50%fatal error: sync: unlock\n\ngoroutine 6 [running]:\nm.f()\n\ta.go:1\n":                                                "fatal error: sync: unlock",
+		"caught panic: x\n\ngoroutine 6 [running]:\nruntime/debug.Stack()\n\ta.go:1\nexit status 1\n":                              "exit status 1",
 		"SIGABRT: abort\nPC=0x1\n":                   "SIGABRT: abort",
 		sanitizer + "==7==ABORTING\nexit status 1\n": "SUMMARY: AddressSanitizer: SEGV a.c:6 in f",
 	} {
