@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -36,7 +37,7 @@ const (
 type Config struct {
 	Dir       string // holds what a later life needs to find what runs; nothing else lives there
 	Grace     time.Duration
-	Nice      int  // added to the priority number of what is run, so that the node stays responsive
+	Nice      int  // added to the priority number of what is run, so that the node stays responsive where no cgroup sees to that
 	NoCgroups bool // do without cgroups even where they can be had
 	Logger    *slog.Logger
 	// Memory is what the machine has, in bytes. Where cgroups hold memory, all that
@@ -67,6 +68,7 @@ type Host struct {
 	count   atomic.Uint64
 	cgroups *cgroup.Pool // nil where there are none
 	absent  error        // why there are none
+	weighed bool         // they share the processors between the node and its programs
 	kept    *kept        // nil where programs are children of this process
 	records records
 	buffers sync.Pool
@@ -110,6 +112,8 @@ func Open(ctx context.Context, cfg Config) (*Host, error) {
 	if err := h.openCgroups(groups); err != nil {
 		return nil, err
 	}
+	held, _ := h.Holds()
+	h.weighed = slices.Contains(held, cgroup.CPU)
 	if h.cgroups == nil {
 		cfg.Logger.InfoContext(ctx, "no cgroups, will find stray processes by their environment", "err", h.absent)
 	}

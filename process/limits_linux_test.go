@@ -1,6 +1,8 @@
 package process_test
 
 import (
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -39,4 +41,20 @@ func TestLimitsAreHeldWhereTheyCanBe(t *testing.T) {
 			t.Errorf("%+v, %q", exit, said)
 		}
 	})
+}
+
+func TestAProgramIsNicedOnlyWhereNoCgroupWeighsIt(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	h := must.Get(process.Open(t.Context(), process.Config{Dir: filepath.Join(dir, "running"), Nice: 19}))(t)
+	defer func() { _ = h.Close() }()
+	want := "19\n"
+	if have, _ := h.Holds(); slices.Contains(have, cgroup.CPU) {
+		want = string(must.Get(exec.CommandContext(t.Context(), "nice").Output())(t))
+	}
+	c, o := sh(dir, "sleep 0.1; nice") // its group is niced as soon as it runs
+	must.Get(h.Run(t.Context(), c))(t)
+	if got := o.Excerpt(output.Stdout).Text; got != want {
+		t.Errorf("niceness %q, want %q", got, want)
+	}
 }

@@ -375,7 +375,7 @@ func running(pid int) bool {
 
 func TestStdoutIsTakenAndWhatIsMeasuredIsNotNiced(t *testing.T) {
 	t.Parallel()
-	for _, cfg := range []process.Config{{Nice: 3}, {Nice: 3, Keeper: keep(), Window: time.Minute}} {
+	for _, cfg := range []process.Config{{Nice: 3, NoCgroups: true}, {Nice: 3, NoCgroups: true, Keeper: keep(), Window: time.Minute}} {
 		t.Run(fmt.Sprintf("keeper %v", len(cfg.Keeper) > 0), func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()

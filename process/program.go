@@ -77,9 +77,10 @@ func (p *program) start(c *Command) (err error) {
 	return nil
 }
 
-// nice is what is added to the priority number of c.
+// nice is what is added to the priority number of c. Within a cgroup that has a weight it would give the node nothing, and there
+// are programs that expect none.
 func (h *Host) nice(c *Command) int {
-	if c.KeepPriority {
+	if c.KeepPriority || h.weighed {
 		return 0
 	}
 	return h.cfg.Nice
