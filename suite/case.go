@@ -240,6 +240,8 @@ type Counts struct {
 	Flaky       int `json:"flaky"`       // passed, after they had failed
 	Quarantined int `json:"quarantined"` // failed, and do not count
 	Bad         int `json:"bad"`         // make the suite fail
+
+	Deselected int `json:"deselected,omitempty"` // by pytest, as for -k: they are no cases, and not in Total
 }
 
 // Done is how many have a verdict.

@@ -21,6 +21,16 @@ type List struct {
 	Imports  []string // those of them that the project imports
 	Programs []string // and those that it starts
 	Unrun    []string // some ids of what pytest would run, and unittest does not
+
+	Deselected int // tests that pytest has, as for -k: they are not among Cases
+}
+
+// Deselected is how many tests pytest has deselected. Where workers differ, the one that has most to run counts.
+func Deselected(lists []List) int {
+	if len(lists) == 0 {
+		return 0
+	}
+	return slices.MaxFunc(lists, func(a, b List) int { return len(a.Cases) - len(b.Cases) }).Deselected
 }
 
 // Twice begins a further entry of [List.Has] for a name that is both a module and a program there, as ffmpeg may be. By that a machine

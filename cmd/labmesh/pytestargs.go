@@ -345,6 +345,9 @@ func listSuite(a *app, f *testFlags, rep *suiterun.Report) error {
 	if len(rep.Errors) > 0 {
 		fmt.Fprintf(&b, ", %d not collected", len(rep.Errors))
 	}
+	if rep.Counts.Deselected > 0 {
+		fmt.Fprintf(&b, ", %d deselected", rep.Counts.Deselected)
+	}
 	_, err := fmt.Fprintln(a.out, b.String())
 	return err
 }

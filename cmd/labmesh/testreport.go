@@ -307,7 +307,7 @@ func suiteNumbers(rep *suiterun.Report) string {
 	}{
 		{c.Passed, "passed"}, {c.Failed, "failed"}, {c.Errors, "with errors"}, {c.Crashed, "crashed"}, {c.Timeouts, "timed out"},
 		{c.Skipped, "skipped"}, {c.XFailed, "xfailed"}, {c.XPassed, "xpassed"}, {c.NotRun, "not run"},
-		{c.Flaky, "flaky"}, {c.Quarantined, "in quarantine"}, {len(rep.Errors), "not collected"},
+		{c.Flaky, "flaky"}, {c.Quarantined, "in quarantine"}, {len(rep.Errors), "not collected"}, {c.Deselected, "deselected"},
 	} {
 		if part.n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", part.n, part.what))

@@ -110,7 +110,8 @@ func (f *found) selfSkipped(c *chunk) (list []collected) {
 // list reads what the interpreter of a share has found in the whole suite, as keepCollected leaves it.
 func (s *session) list() worker.Collected {
 	others := slices.Concat(s.found.selfSkipped(s.c.chunk), s.found.errors(s.c.chunk))
-	f := found{ties: maps.Clone(s.found.ties), marked: maps.Clone(s.found.marked), excused: maps.Clone(s.found.excused), modules: s.found.modules, python: s.found.python, imported: s.found.imported, unrun: s.found.unrun} // it is asked while the session goes on
+	f := found{ties: maps.Clone(s.found.ties), marked: maps.Clone(s.found.marked), excused: maps.Clone(s.found.excused), modules: s.found.modules, python: s.found.python, imported: s.found.imported, unrun: s.found.unrun,
+		deselected: s.found.deselected} // it is asked while the session goes on
 	return func() ([]byte, error) {
 		ids, err := s.c.readListed()
 		if err != nil {

@@ -21,6 +21,8 @@ type has struct {
 	Names    []string `json:"has,omitempty"`      // of modules and programs, in small letters, after the interpreter's, as in "python 3.12"
 	Imported []string `json:"imported,omitempty"` // files, also those without tests
 	Unrun    []string `json:"unrun,omitempty"`    // ids of what pytest would run, and unittest does not
+
+	Deselected int `json:"deselected,omitempty"` // tests that pytest has
 }
 
 // has is that of this machine, where f was found for an attempt.
@@ -51,7 +53,7 @@ func (f *found) has(a *worker.Attempt) has {
 			}
 		}
 	}
-	return has{bounded(unique(names)), bounded(f.imported), f.unrun[:min(len(f.unrun), unrunMax)]}
+	return has{bounded(unique(names)), bounded(f.imported), f.unrun[:min(len(f.unrun), unrunMax)], f.deselected}
 }
 
 // bounded are as many of names as there is room for.

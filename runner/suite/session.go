@@ -26,6 +26,7 @@ type event struct {
 	Seconds float64             `json:"seconds"`
 	Code    int                 `json:"code"`
 	Minor   int                 `json:"minor"`
+	Count   int                 `json:"count"`
 	Port    int                 `json:"port"`
 	Modules []string            `json:"modules"`
 	Setups  starts              `json:"setups"` // at the end: what tests share took so long, by file or class; "" is the session
@@ -41,6 +42,7 @@ const (
 	kindTied        = "tied"        // files have tests of one xdist_group
 	kindMarked      = "marked"      // a mark skips a test here
 	kindExcused     = "excused"     // a mark expects it to fail here
+	kindDeselected  = "deselected"  // so many tests are, as by -k
 	kindUnrun       = "unrun"       // pytest would run it, and unittest does not
 	kindPython      = "python"      // its minor version
 	kindModules     = "modules"     // that are installed, and later what pytest knows and what was built
@@ -124,23 +126,24 @@ func (c *closing) endWithin(conf *Config) time.Duration {
 
 // found is what an interpreter found as it collected tests.
 type found struct {
-	items     []string
-	broken    map[string]string // by file: why it could not be collected
-	order     []string          // of broken
-	skipped   map[string]string // by file: why it skipped itself
-	missing   []string          // cases that were asked for and are not there
-	marked    map[string]bool   // tests that a mark skips
-	excused   map[string]bool   // and those that one expects to fail
-	ties      map[string]int    // by file: the same number for those that are tied
-	modules   []string
-	python    string // its version, among the names of what the machine has
-	lacks     string // what each failure ends in, where that is too old, or pytest lacks an option
-	imported  []string
-	unrun     []string
-	importing string // the file at hand
-	brokeOff  string // the file that has ended the collection, as by sys.exit
-	whole     bool   // the collection came to its end
-	listed    bool   // the interpreter knows all tests of the suite, and can run each of them
+	items      []string
+	broken     map[string]string // by file: why it could not be collected
+	order      []string          // of broken
+	skipped    map[string]string // by file: why it skipped itself
+	missing    []string          // cases that were asked for and are not there
+	marked     map[string]bool   // tests that a mark skips
+	excused    map[string]bool   // and those that one expects to fail
+	ties       map[string]int    // by file: the same number for those that are tied
+	modules    []string
+	python     string // its version, among the names of what the machine has
+	lacks      string // what each failure ends in, where that is too old, or pytest lacks an option
+	imported   []string
+	unrun      []string
+	deselected int
+	importing  string // the file at hand
+	brokeOff   string // the file that has ended the collection, as by sys.exit
+	whole      bool   // the collection came to its end
+	listed     bool   // the interpreter knows all tests of the suite, and can run each of them
 }
 
 func newSession(c *pyChunk, cases []string) *session {
@@ -201,6 +204,8 @@ func (s *session) line(line []byte) {
 		s.found.marked[e.ID] = true
 	case kindExcused:
 		s.found.excused[e.ID] = true
+	case kindDeselected:
+		s.found.deselected = e.Count
 	case kindUnrun:
 		s.found.unrun = append(s.found.unrun, e.ID)
 	case kindPython:

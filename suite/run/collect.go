@@ -56,10 +56,16 @@ type collected struct {
 	Marked  bool   `json:"marked"`
 	Excused bool   `json:"excused"`
 	Steady  bool   `json:"steady"`
+	besides
+}
 
+// besides is what the first line of a list says of the whole.
+type besides struct {
 	Has      []string `json:"has"`
 	Imported []string `json:"imported"`
 	Unrun    []string `json:"unrun"`
+
+	Deselected int `json:"deselected"`
 }
 
 // collector finds out which cases there are: from workers that have begun with a share of the suite, or from one that only collects.
@@ -282,6 +288,7 @@ func readCollected(body io.Reader) (list suite.List, err error) {
 			return suite.List{}, fmt.Errorf("line %d: %w", len(list.Cases)+len(list.Errors)+1, err)
 		}
 		list.Has, list.Files, list.Unrun = append(list.Has, c.Has...), append(list.Files, c.Imported...), append(list.Unrun, c.Unrun...)
+		list.Deselected += c.Deselected
 		switch {
 		case c.Error != "":
 			list.Errors = append(list.Errors, suite.CollectError{File: cmp.Or(c.File, c.ID), Message: c.Error})

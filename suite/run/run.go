@@ -435,6 +435,7 @@ func (r *runner) report() *Report {
 		rep.Results, rep.Counts = r.queue.Final()
 		rep.Stopped, rep.Had = r.queue.Stopped(), suite.Had(r.others.lists, rep.Results)
 	}
+	rep.Counts.Deselected = suite.Deselected(r.others.lists)
 	if at := slices.IndexFunc(r.others.lists, func(l suite.List) bool { return len(l.Unrun) > 0 }); at >= 0 {
 		rep.Unrun = r.others.lists[at].Unrun
 	}

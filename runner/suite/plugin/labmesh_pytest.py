@@ -31,7 +31,7 @@ from labmesh_progress import gather_dots
 from labmesh_reports import final, judge, properties, reason, sections, subtest
 from labmesh_seat import Seat, feeds_workers, leave_unspread, shown
 from labmesh_shared import excuses, fixture_line, shared_by, stints, takes_down
-from labmesh_status import Status
+from labmesh_status import Status, deselected
 from labmesh_typed import Typed
 
 sys.path.remove(HERE)
@@ -558,6 +558,7 @@ def hooks(pytest, plugin, typed, seat, needs, cover, machine):
                     plugin.events.write("excused", id=plugin.id_of(item))
                 for files in needs.tied(session.items, plugin.id_of):
                     plugin.events.write("tied", more=sorted(files))
+                plugin.events.write("deselected", count=deselected(session))
                 plugin.choose(session.items)
             plugin.collected(session)
 

@@ -1,9 +1,16 @@
-"""Tells why a plugin fails a session at its end. Where tests have failed too, these may be flaky, and the exit code is the same."""
+"""Tells what pytest says of a session as a whole, and why a plugin fails it at its end. Where tests have failed too, these may be
+flaky, and the exit code is the same."""
 import sys
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from pytest import Session
+
+
+def deselected(session: "Session") -> int:
+    """How many tests pytest would say so of."""
+    terminal = session.config.pluginmanager.get_plugin("terminalreporter")
+    return len(getattr(terminal, "stats", {}).get("deselected", ()))
 
 
 def too_many_warnings(session: "Session") -> str:
