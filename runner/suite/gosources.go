@@ -55,14 +55,13 @@ func (s *goSources) reasonFirst(dir, text string) string {
 func (s *goSources) checkIn(dir, text string) (from, logged int, own bool) {
 	from, logged = -1, -1
 	skipped := false // a clean-up may still fail it
-	all := goLogged.FindAllStringSubmatchIndex(text, -1)
-	for _, m := range all {
+	for _, m := range goLogged.FindAllStringSubmatchIndex(text, -1) {
 		source := s.line(filepath.Join(dir, text[m[2]:m[3]]), text[m[4]:m[5]])
 		if skipped && !goFails.MatchString(source) {
 			continue
 		}
 		byLibrary := source == "" && own // as when a server shuts down
-		if byLibrary || goLogs.MatchString(source) || len(all) > 1 && !goSays.MatchString(source) && s.onlyLogs(dir, text[m[1]:]) {
+		if byLibrary || goLogs.MatchString(source) || !goSays.MatchString(source) && s.onlyLogs(dir, text[m[1]:]) {
 			logged = m[2]
 			continue
 		}
@@ -100,13 +99,12 @@ func (s *goSources) onlyLogs(dir, said string) bool {
 	return slices.ContainsFunc(s.logs[dir], func(log string) bool { return strings.HasPrefix(said, log) })
 }
 
-// logsIn are the words with which the tests in dir begin a log, and no failure.
+// logsIn are the words with which the tests in dir and their helpers begin a log, and no failure.
 func logsIn(dir string) []string {
 	const least = 4 // bytes by which a log is known
 	var logs, ends []string
-	files, _ := fs.Glob(os.DirFS(dir), "*_test.go") // the pattern is valid
-	for _, file := range files {
-		for _, m := range goSays.FindAllStringSubmatch(sourceAt(filepath.Join(dir, file)), -1) {
+	for _, source := range withHelpers(dir) {
+		for _, m := range goSays.FindAllStringSubmatch(source, -1) {
 			switch words := strings.TrimSpace(m[2]); {
 			case len(words) < least:
 			case m[1] == "Log":
@@ -119,6 +117,45 @@ func logsIn(dir string) []string {
 	return slices.DeleteFunc(logs, func(log string) bool {
 		return slices.ContainsFunc(ends, func(end string) bool { return strings.HasPrefix(end, log) || strings.HasPrefix(log, end) })
 	})
+}
+
+// withHelpers are the sources of the tests in dir, and those that use package testing there and in what the tests import of their module.
+func withHelpers(dir string) []string {
+	sources := sourcesIn(dir, true)
+	dirs := []string{dir}
+	if root, module := moduleAround(dir); module != "" {
+		imports := regexp.MustCompile(`"` + regexp.QuoteMeta(module) + `((?:/[\w-][\w.-]*)*)"`)
+		for _, source := range sources {
+			for _, m := range imports.FindAllStringSubmatch(source, -1) {
+				dirs = append(dirs, filepath.Join(root, filepath.FromSlash(m[1])))
+			}
+		}
+	}
+	for _, at := range unique(dirs) {
+		sources = append(sources, slices.DeleteFunc(sourcesIn(at, false), func(source string) bool { return !strings.Contains(source, `"testing"`) })...)
+	}
+	return sources
+}
+
+// sourcesIn are those of a package: of its tests, or all others.
+func sourcesIn(dir string, tests bool) (sources []string) {
+	files, _ := fs.Glob(os.DirFS(dir), "*.go") // the pattern is valid
+	for _, file := range files {
+		if strings.HasSuffix(file, "_test.go") == tests {
+			sources = append(sources, sourceAt(filepath.Join(dir, file)))
+		}
+	}
+	return sources
+}
+
+// moduleAround is the directory and the name of the module that has dir; "" where there is none.
+func moduleAround(dir string) (root, name string) {
+	for root = dir; root != filepath.Dir(root); root = filepath.Dir(root) {
+		if m := moduleLine.FindStringSubmatch(sourceAt(filepath.Join(root, "go.mod"))); m != nil {
+			return root, m[1]
+		}
+	}
+	return "", ""
 }
 
 // sourceAt is "" for what cannot be read.

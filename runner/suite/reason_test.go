@@ -40,6 +40,28 @@ func TestTheReasonOfAGoTestIsNoLineOfItsLog(t *testing.T) {
 	}
 }
 
+// TestWhatAHelperOfTheModuleLogsIsNoCheck, though Go names the line of the test for it.
+func TestWhatAHelperOfTheModuleLogsIsNoCheck(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	for name, text := range map[string]string{
+		"go.mod":       "module example.com/m\n",
+		"a/a_test.go":  `help(t); import "example.com/m/util"`,
+		"a/own.go":     `import "testing"; t.Log("server is up")`,
+		"a/product.go": `logger.Log("timed out")`,
+		"util/u.go":    `import "testing"; t.Logf("chdir to %s"); t.Log("got all"); t.Fatalf("got all but %d")`,
+		"other/o.go":   `import "testing"; t.Log("not imported")`,
+	} {
+		must.Do(t, os.MkdirAll(filepath.Dir(filepath.Join(root, name)), 0o700))
+		must.Do(t, os.WriteFile(filepath.Join(root, name), []byte(text), 0o600))
+	}
+	for said, want := range map[string]bool{"chdir to /x": false, "server is up": false, "got all but 1": true, "timed out": true, "not imported": true} {
+		if got := newGoSources().hasCheck(filepath.Join(root, "a"), "a_test.go:1: "+said); got != want {
+			t.Errorf("%q is of a check: %v", said, got)
+		}
+	}
+}
+
 func TestAReasonThatIsCutHasNoPartOfASecret(t *testing.T) {
 	t.Parallel()
 	secrets := map[string]string{"KEY": strings.Repeat("Z", 700), "LINES": "YYYY\nYYYY\nZZZ"}
