@@ -459,26 +459,35 @@ func TestWhoFailsAtAServerThatOtherTestsStartedRunsAgain(t *testing.T) {
 	const test = `import os, socket, subprocess, sys, time, unittest
 class T(unittest.TestCase):
     def test_a(self):
-        server = subprocess.Popen([sys.executable, "-m", "http.server", "-b", "127.0.0.1", "PORT"], stderr=subprocess.DEVNULL)
+        server = subprocess.Popen([sys.executable, "-m", "http.server", ARGUMENTS], stderr=subprocess.DEVNULL)
         self.addCleanup(server.wait); self.addCleanup(server.kill)
-        while socket.socket().connect_ex(("127.0.0.1", PORT)): time.sleep(0.01)
+        while MISSING: time.sleep(0.01)
         `
-	b, shared := newBed(t), t.TempDir()
-	fill := strings.NewReplacer("PORT", freePort(t), "SHARED", shared).Replace
-	conf := suite.Config{Suite: rand.Text(), Framework: suite.Unittest, Cases: ids("test_a.py::T::test_a")}
-	first := b.attempt(t, map[string]string{"test_a.py": fill(test + `time.sleep(0.5); open("SHARED/up", "w").close()
+	for name, c := range map[string]struct{ arguments, missing string }{
+		"Python connects":  {`"-b", "127.0.0.1", "PORT"`, `socket.socket().connect_ex(("127.0.0.1", PORT))`},
+		"a child connects": {`"PORT", "-b", "127.0.0.1"`, `subprocess.call([sys.executable, "-c", "import socket; exit(socket.socket().connect_ex(('127.0.0.1', PORT)))"])`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b, shared := newBed(t), t.TempDir()
+			test := strings.NewReplacer("ARGUMENTS", c.arguments, "MISSING", c.missing).Replace(test)
+			fill := strings.NewReplacer("PORT", freePort(t), "SHARED", shared).Replace
+			conf := suite.Config{Suite: rand.Text(), Framework: suite.Unittest, Cases: ids("test_a.py::T::test_a")}
+			first := b.attempt(t, map[string]string{"test_a.py": fill(test + `time.sleep(0.5); open("SHARED/up", "w").close()
         while not os.path.exists("SHARED/seen"): time.sleep(0.01)`)}, conf)
-	second := b.attempt(t, map[string]string{"test_a.py": fill(test + `assert os.path.exists("SHARED/seen")`)}, conf)
-	held, ended := make(chan chunk), make(chan chunk, 1)
-	go func() { held <- b.run(t, first) }()
-	until(t, func() bool { _, err := os.Stat(filepath.Join(shared, "up")); return err == nil })
-	go func() { ended <- b.run(t, second) }()
-	until(t, func() bool {
-		return len(ended) > 0 || strings.Contains(second.Output.Excerpt(output.Stderr).Text, "they take turns")
-	})
-	must.Do(t, os.WriteFile(filepath.Join(shared, "seen"), nil, 0o600))
-	if other, got := <-held, <-ended; !other.outcome.OK || !got.outcome.OK {
-		t.Errorf("%+v %+v", other.cases, got.cases)
+			second := b.attempt(t, map[string]string{"test_a.py": fill(test + `assert os.path.exists("SHARED/seen")`)}, conf)
+			held, ended := make(chan chunk), make(chan chunk, 1)
+			go func() { held <- b.run(t, first) }()
+			until(t, func() bool { _, err := os.Stat(filepath.Join(shared, "up")); return err == nil })
+			go func() { ended <- b.run(t, second) }()
+			until(t, func() bool {
+				return len(ended) > 0 || strings.Contains(second.Output.Excerpt(output.Stderr).Text, "they take turns")
+			})
+			must.Do(t, os.WriteFile(filepath.Join(shared, "seen"), nil, 0o600))
+			if other, got := <-held, <-ended; !other.outcome.OK || !got.outcome.OK {
+				t.Errorf("%+v %+v", other.cases, got.cases)
+			}
+		})
 	}
 }
 

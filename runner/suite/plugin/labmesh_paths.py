@@ -5,6 +5,7 @@ import sys
 
 from labmesh_events import Events, here, own
 from labmesh_locks import TAKE, Locks
+from labmesh_ports import Commands
 
 PATHS_MAX = 32  # of each kind of use by one interpreter: files are not to leave trees without room
 PATH_AT = {"open": 0, "os.mkdir": 0, "os.remove": 0, "os.rmdir": 0, "shutil.rmtree": 0, "sqlite3.connect": 0, "os.rename": 1, "os.link": 1,
@@ -22,16 +23,18 @@ class Paths:
     """Hears of them by an audit hook, which no test can see or replace. It does not hear other programs, or libraries in C."""
 
     def __init__(self, mine: "tuple[str, ...]", events: Events) -> None:
-        self._mine, self._events = mine, events
+        self._mine, self._events, self._commands = mine, events, Commands(events)
         self._said: dict[str, set[str]] = {"read": set(), "file": set(), "tree": set()}
         self._drawn: tuple[str, ...] = ()  # how the paths begin that tempfile has made
 
     def hear(self, event: str, args: tuple) -> None:
         given = args[PATH_AT[event]]
         if event in ("subprocess.Popen", "os.system"):
-            for argument in given if type(given) is list else [given]:
-                for path in IN_ARGUMENT.findall(text_of(argument)[:4096]):
+            words = [text_of(argument)[:4096] for argument in (given if type(given) is list else [given])]
+            for word in words:
+                for path in IN_ARGUMENT.findall(word):
                     self._reads(path)
+            self._commands.hear(" ".join(words))
             return
         path = text_of(given)
         if not path.startswith("/"):

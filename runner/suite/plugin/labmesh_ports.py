@@ -1,5 +1,6 @@
 """Says which ports an interpreter uses: others of its suite on this machine may want the same."""
 import errno
+import re
 import sys
 from _thread import get_ident
 from _weakref import ref
@@ -13,6 +14,23 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 THIS_MACHINE = ("127.", "localhost", "::", "0.0.0.0")  # how its addresses begin
+IN_COMMAND = re.compile(r" (?:--(?:\w+-)*port[= ]|--(?:bind|listen)[= ]\S*:|(?:http\.server|runserver) (?:\S*:)?)([1-9]\d{1,4})\b")
+NAMED_MAX = 32  # ports in the commands of one interpreter
+
+
+class Commands:
+    """Says which ports the commands of tests name. Such a program may be a server that fails to start where nobody reads it, or a
+    client: so the port counts as reached, and whoever listens there decides."""
+
+    def __init__(self, events: Events) -> None:
+        self._events = events
+        self._said: set[int] = set()
+
+    def hear(self, line: str) -> None:
+        for port in map(int, IN_COMMAND.findall(line)):
+            if port < 1 << 16 and port not in self._said and len(self._said) < NAMED_MAX:
+                self._said.add(port)
+                self._events.write("reached", port=port)
 
 
 class Method(partial):
