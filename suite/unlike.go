@@ -22,7 +22,7 @@ type List struct {
 	Programs []string // and those that it starts
 	Unrun    []string // some ids of what pytest would run, and unittest does not
 
-	Deselected int // tests that pytest has, as for -k: they are not among Cases
+	Deselected int // how many tests pytest has left out, as for -k: they are not among Cases
 }
 
 // Deselected is how many tests pytest has deselected. Where workers differ, the one that has most to run counts.

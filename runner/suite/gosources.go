@@ -22,6 +22,8 @@ var (
 	goChecks = regexp.MustCompile(`\b(?i:assert|require|expect|check)`)
 	// goSays is a call of any kind whose words are spelled out. It has the kind, and what the words begin with.
 	goSays = regexp.MustCompile(`\.(Log|Error|Fatal|Skip)f?\("([^"%\\]*)`)
+	// goImported is a line that ends in what may be the path of a package.
+	goImported = regexp.MustCompile(`(?m)"(\w[\w.-]*(?:/[\w-][\w.-]*)*)"\s*(?://.*)?$`)
 )
 
 // goSources tell by the source which line of a test's output is its reason. They read a file once.
@@ -124,10 +126,11 @@ func withHelpers(dir string) []string {
 	sources := sourcesIn(dir, true)
 	dirs := []string{dir}
 	if root, module := moduleAround(dir); module != "" {
-		imports := regexp.MustCompile(`"` + regexp.QuoteMeta(module) + `((?:/[\w-][\w.-]*)*)"`)
 		for _, source := range sources {
-			for _, m := range imports.FindAllStringSubmatch(source, -1) {
-				dirs = append(dirs, filepath.Join(root, filepath.FromSlash(m[1])))
+			for _, m := range goImported.FindAllStringSubmatch(source, -1) {
+				if below, own := strings.CutPrefix(m[1]+"/", module+"/"); own {
+					dirs = append(dirs, filepath.Join(root, filepath.FromSlash(below)))
+				}
 			}
 		}
 	}

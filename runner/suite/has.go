@@ -22,7 +22,7 @@ type has struct {
 	Imported []string `json:"imported,omitempty"` // files, also those without tests
 	Unrun    []string `json:"unrun,omitempty"`    // ids of what pytest would run, and unittest does not
 
-	Deselected int `json:"deselected,omitempty"` // tests that pytest has
+	Deselected int `json:"deselected,omitempty"` // how many tests pytest has left out
 }
 
 // has is that of this machine, where f was found for an attempt.

@@ -46,6 +46,7 @@ func TestWhatAHelperOfTheModuleLogsIsNoCheck(t *testing.T) {
 	root := t.TempDir()
 	for name, text := range map[string]string{
 		"go.mod":       "module example.com/m\n",
+		"bad/go.mod":   "module \xff\n",
 		"a/a_test.go":  `help(t); import "example.com/m/util"`,
 		"a/own.go":     `import "testing"; t.Log("server is up")`,
 		"a/product.go": `logger.Log("timed out")`,
@@ -59,6 +60,9 @@ func TestWhatAHelperOfTheModuleLogsIsNoCheck(t *testing.T) {
 		if got := newGoSources().hasCheck(filepath.Join(root, "a"), "a_test.go:1: "+said); got != want {
 			t.Errorf("%q is of a check: %v", said, got)
 		}
+	}
+	if logs := logsIn(filepath.Join(root, "bad")); len(logs) > 0 {
+		t.Errorf("a module whose name is no text has %q", logs)
 	}
 }
 

@@ -42,7 +42,7 @@ const (
 	kindTied        = "tied"        // files have tests of one xdist_group
 	kindMarked      = "marked"      // a mark skips a test here
 	kindExcused     = "excused"     // a mark expects it to fail here
-	kindDeselected  = "deselected"  // so many tests are, as by -k
+	kindDeselected  = "deselected"  // so many tests are left out, as by -k
 	kindUnrun       = "unrun"       // pytest would run it, and unittest does not
 	kindPython      = "python"      // its minor version
 	kindModules     = "modules"     // that are installed, and later what pytest knows and what was built

@@ -8,7 +8,7 @@ if TYPE_CHECKING:
 
 
 def deselected(session: "Session") -> int:
-    """How many tests pytest would say so of."""
+    """The count of pytest's own summary."""
     terminal = session.config.pluginmanager.get_plugin("terminalreporter")
     return len(getattr(terminal, "stats", {}).get("deselected", ()))
 
