@@ -110,6 +110,11 @@ func mean(list []float64, usual float64) float64 {
 // Runs is how many runs are known, of the newest.
 func (t *Times) Runs() int { return t.other.Runs }
 
+// Founded reports whether estimates rest on runs more than on what is usual: these are many, or have taken as long together.
+func (t *Times) Founded() bool {
+	return len(t.all) >= secondsKept || mean(t.all, 0)*float64(len(t.all)+1) >= t.usual
+}
+
 // Seen is how long work takes by its runs alone, and by what runs now, for so many seconds; 0 while nothing has run.
 func (t *Times) Seen(running float64) float64 {
 	if running > 0 || len(t.all) == 0 {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/labmesh/labmesh/internal/must"
 	"github.com/labmesh/labmesh/suite"
@@ -147,6 +148,28 @@ func TestInterpretersStayAbreastInAFirstRun(t *testing.T) {
 		m := afterImports(4, 2, false, files...)
 		if must.Do(t, m.run()); m.now > m.ideal()+1 || len(m.chunks) > 2 {
 			t.Errorf("slow from file %d on: %.1f s in %d interpreters, and it could take %.1f", from, m.now, len(m.chunks), m.ideal())
+		}
+	}
+}
+
+// TestNoEndIsForetoldBeforeTestsHaveRun: a second for each of 20,000 would be hours.
+func TestNoEndIsForetoldBeforeTestsHaveRun(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		known   int
+		seconds float64
+		said    bool
+	}{{0, 0, false}, {10, 0.002, false}, {500, 0.001, true}, {1, 2, true}} {
+		cases := make([]suite.Case, 20_000)
+		for i := range cases {
+			if cases[i] = (suite.Case{ID: fmt.Sprint("f::", i), File: "f", Name: fmt.Sprint(i)}); i < c.known {
+				cases[i].Seconds = c.seconds
+			}
+		}
+		q := suite.New(cases, suite.Options{})
+		q.SetWorkers([]suite.Worker{{ID: "w", Slots: 2}})
+		if eta := q.ETA(time.Unix(1, 0)); eta > 0 != c.said {
+			t.Errorf("after %d of %g s: %g s are left", c.known, c.seconds, eta)
 		}
 	}
 }

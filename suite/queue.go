@@ -446,8 +446,16 @@ func (q *Queue) Final() (results []Result, counts Counts) {
 	return results, counts
 }
 
-// ETA is how many seconds the suite will still take, as far as is known.
+// ETA is how many seconds the suite will still take; 0 while too little has run to say.
 func (q *Queue) ETA(now time.Time) float64 {
+	if !q.times.Founded() {
+		return 0
+	}
+	return q.rest(now)
+}
+
+// rest is the best guess of that.
+func (q *Queue) rest(now time.Time) float64 {
 	q.guess(now)
 	p := newPlan(q, now)
 	if len(p.slots) == 0 {
