@@ -2,6 +2,7 @@ package suite
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/labmesh/labmesh"
@@ -153,22 +154,35 @@ func raisedAt(message string) string {
 }
 
 // Parted is the first test that failed in another task than a test before it in its file ran in; nil where there is none.
-// It may need what that one leaves behind.
+// It may need what that one leaves behind. It does not where its fault also shows in a test that ran after all before it.
 func Parted(results []Result) *Result {
-	tasks, several := map[string]labmesh.TaskID{}, map[string]bool{}
+	tasks, several, parted := map[string]labmesh.TaskID{}, map[string]bool{}, map[string]bool{}
 	for i := range results {
 		r := &results[i]
-		if len(r.Runs) == 0 || r.Last().Framework == "go" && strings.Contains(r.Case.Name, "/") {
+		if len(r.Runs) == 0 || outermost(r) != r.Case.ID {
 			continue // subtests come after all tests
 		}
 		task, file := r.Runs[0].Task, r.Case.File
 		if before, ran := tasks[file]; ran && before != task {
 			several[file] = true
 		}
-		tasks[file] = task
-		if several[file] && r.Bad() && !notBuilt(r.Last()) && (r.Verdict == labmesh.TestFailed || r.Verdict == labmesh.TestError) {
-			return r
+		tasks[file], parted[r.Case.ID] = task, several[file]
+	}
+	failed := func(r *Result) bool {
+		return r.Bad() && !notBuilt(r.Last()) && (r.Verdict == labmesh.TestFailed || r.Verdict == labmesh.TestError)
+	}
+	for _, f := range Faults(results, failed) {
+		if !slices.ContainsFunc(f.Cases, func(r *Result) bool { return !parted[outermost(r)] }) {
+			return f.Cases[0]
 		}
 	}
 	return nil
+}
+
+// outermost is the id of the Go test that holds a subtest, and of any other case its own.
+func outermost(r *Result) string {
+	if _, sub, within := strings.Cut(r.Case.Name, "/"); within && r.Last().Framework == "go" {
+		return strings.TrimSuffix(r.Case.ID, "/"+sub)
+	}
+	return r.Case.ID
 }

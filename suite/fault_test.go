@@ -117,14 +117,15 @@ func TestJUnitHasTheNamesOfTheFramework(t *testing.T) {
 
 func TestAFailureAfterTheFileWasPartedIsFound(t *testing.T) {
 	t.Parallel()
-	for ran, want := range map[string]string{ // each test: its file, its task, and whether it passed
+	for ran, want := range map[string]string{ // each test: its file, its task, whether it passed, and perhaps why not
 		"a1+ a2+ a2- a2-": "2", "a1+ a2+ a1-": "2", "a1+ a1- a2+": "", "a1+ b2-": "", "a1- a2+": "",
+		"a1-x a2-x": "", "a1+ a2-x b1-x": "", "a1-x a2-x a2-y": "2", "a1+ a2-x a2-x": "1",
 	} {
 		var results []suite.Result
 		for i, test := range strings.Fields(ran) {
 			r := suite.Result{Case: suite.Case{ID: fmt.Sprint(i), File: test[:1]}, Verdict: labmesh.TestPassed, Runs: []suite.Run{{Source: suite.Source{Task: labmesh.TaskID(test[1:2])}}}}
 			if test[2] == '-' {
-				r.Verdict = labmesh.TestFailed
+				r.Verdict, r.Runs[0].Message = labmesh.TestFailed, test[3:]
 			}
 			results = append(results, r)
 		}
@@ -186,10 +187,13 @@ func TestASubtestIsNotAfterTheTestsThatFollowItsOwn(t *testing.T) {
 	t.Parallel()
 	ran := func(name string, task labmesh.TaskID, v labmesh.TestVerdict) suite.Result {
 		run := suite.Run{TestCase: labmesh.TestCase{Framework: "go"}, Source: suite.Source{Task: task}}
-		return suite.Result{Case: suite.Case{File: "pkg", Name: name}, Verdict: v, Runs: []suite.Run{run}}
+		return suite.Result{Case: suite.Case{ID: "a/pkg::" + name, File: "a/pkg", Name: name}, Verdict: v, Runs: []suite.Run{run}}
 	}
 	if r := suite.Parted([]suite.Result{ran("TestA", "1", labmesh.TestFailed), ran("TestB", "2", labmesh.TestPassed), ran("TestA/x", "1", labmesh.TestFailed)}); r != nil {
 		t.Error(r.Case.Name)
+	}
+	if suite.Parted([]suite.Result{ran("TestA", "1", labmesh.TestPassed), ran("TestB", "2", labmesh.TestFailed), ran("TestB/x/y", "2", labmesh.TestFailed)}) == nil {
+		t.Error("it is not after those before its own")
 	}
 }
 
@@ -197,7 +201,7 @@ func TestAPackageThatDoesNotBuildNeedsNoEarlierTest(t *testing.T) {
 	t.Parallel()
 	unbuilt := func(name string, task labmesh.TaskID) suite.Result {
 		run := suite.Run{TestCase: labmesh.TestCase{Verdict: labmesh.TestError, Message: "undefined: f\n[build failed]\n"}, Source: suite.Source{Task: task}}
-		return suite.Result{Case: suite.Case{File: "pkg", Name: name}, Verdict: labmesh.TestError, Runs: []suite.Run{run}}
+		return suite.Result{Case: suite.Case{ID: "pkg::" + name, File: "pkg", Name: name}, Verdict: labmesh.TestError, Runs: []suite.Run{run}}
 	}
 	if r := suite.Parted([]suite.Result{unbuilt("TestA", "1"), unbuilt("TestB", "2")}); r != nil {
 		t.Error(r.Case.Name)
