@@ -459,23 +459,25 @@ func TestWhoFailsAtAServerThatOtherTestsStartedRunsAgain(t *testing.T) {
 	const test = `import os, socket, subprocess, sys, time, unittest
 class T(unittest.TestCase):
     def test_a(self):
-        server = subprocess.Popen([sys.executable, "-m", "http.server", ARGUMENTS], stderr=subprocess.DEVNULL)
+        server = subprocess.Popen([LAUNCHER sys.executable, "-m", "http.server", ARGUMENTS], stderr=subprocess.DEVNULL)
         self.addCleanup(server.wait); self.addCleanup(server.kill)
         while MISSING: time.sleep(0.01)
         `
-	for name, c := range map[string]struct{ arguments, missing string }{
-		"Python connects":  {`"-b", "127.0.0.1", "PORT"`, `socket.socket().connect_ex(("127.0.0.1", PORT))`},
-		"a child connects": {`"PORT", "-b", "127.0.0.1"`, `subprocess.call([sys.executable, "-c", "import socket; exit(socket.socket().connect_ex(('127.0.0.1', PORT)))"])`},
+	for name, c := range map[string]struct{ arguments, missing, launcher string }{
+		"Python connects":  {`"-b", "127.0.0.1", "PORT"`, `socket.socket().connect_ex(("127.0.0.1", PORT))`, ""},
+		"a child connects": {`"PORT", "-b", "127.0.0.1"`, `subprocess.call([sys.executable, "-c", "import socket; exit(socket.socket().connect_ex(('127.0.0.1', PORT)))"])`, ""},
+		"it is a daemon":   {`"-b", "127.0.0.1", "PORT"`, `socket.socket().connect_ex(("127.0.0.1", PORT))`, `"sh", "-c", '"$@" &', "sh",`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b, shared := newBed(t), t.TempDir()
-			test := strings.NewReplacer("ARGUMENTS", c.arguments, "MISSING", c.missing).Replace(test)
+			test := strings.NewReplacer("ARGUMENTS", c.arguments, "MISSING", c.missing, "LAUNCHER", c.launcher).Replace(test)
 			fill := strings.NewReplacer("PORT", freePort(t), "SHARED", shared).Replace
 			conf := suite.Config{Suite: rand.Text(), Framework: suite.Unittest, Cases: ids("test_a.py::T::test_a")}
 			first := b.attempt(t, map[string]string{"test_a.py": fill(test + `time.sleep(0.5); open("SHARED/up", "w").close()
         while not os.path.exists("SHARED/seen"): time.sleep(0.01)`)}, conf)
 			second := b.attempt(t, map[string]string{"test_a.py": fill(test + `assert os.path.exists("SHARED/seen")`)}, conf)
+			first.Task.ID = labmesh.SuiteTaskPrefix + "1"
 			held, ended := make(chan chunk), make(chan chunk, 1)
 			go func() { held <- b.run(t, first) }()
 			until(t, func() bool { _, err := os.Stat(filepath.Join(shared, "up")); return err == nil })

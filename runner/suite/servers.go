@@ -9,6 +9,8 @@ import (
 
 	"github.com/shirou/gopsutil/v4/net"
 	"github.com/shirou/gopsutil/v4/process"
+
+	"github.com/labmesh/labmesh"
 )
 
 const (
@@ -49,8 +51,8 @@ func (s *servers) look(at *seat) {
 	}
 }
 
-// startedByTests reports whether what listens on a port is one of our interpreters, or descends from one. So it seems where nothing
-// listens there any more.
+// startedByTests reports whether what listens on a port is one of our interpreters, descends from one, or has left one as a daemon. So it
+// seems where nothing listens there any more.
 func startedByTests(port int) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), ownerWithin)
 	defer cancel()
@@ -59,12 +61,19 @@ func startedByTests(port int) bool {
 	return err == nil && len(sockets) == 0 || slices.ContainsFunc(sockets, func(c net.ConnectionStat) bool {
 		p, err := process.NewProcessWithContext(ctx, c.Pid)
 		for ; err == nil && ctx.Err() == nil; p, err = p.ParentWithContext(ctx) {
-			if line, _ := p.CmdlineWithContext(ctx); strings.Contains(line, "/"+ownDir+"/labmesh_") {
+			line, _ := p.CmdlineWithContext(ctx)
+			env, _ := p.EnvironWithContext(ctx)
+			if strings.Contains(line, "/"+ownDir+"/labmesh_") || slices.ContainsFunc(env, ofSuite) {
 				return true
 			}
 		}
 		return false
 	})
+}
+
+// ofSuite reports whether a variable says that its process was started by the task of a suite.
+func ofSuite(variable string) bool {
+	return strings.HasPrefix(variable, "LABMESH_TASK_ID="+labmesh.SuiteTaskPrefix)
 }
 
 // note is what a failure ends in.
