@@ -82,6 +82,7 @@ func TestALimitOfASessionCountsBesideAFailedTest(t *testing.T) {
 		"a plugin stops it":      {known + strings.Replace(fine, "pass", stops, 1), "-q", "session.shouldfail: too slow"},
 		"for the failure":        {fine + strings.Replace(known, "assert", stops+"assert", 1), "-q", ""},
 		"pytest does":            {fine + known, "--maxfail=1", ""},
+		"pytest goes stepwise":   {known + fine, "--sw", ""},
 		"too many warnings":      {"import warnings\nwarnings.warn('old')\n" + known + fine, "--max-warnings=0", "--max-warnings: 1 > 0"},
 		"as many as it may have": {"import warnings\nwarnings.warn('old')\n" + known + fine, "--max-warnings=1", ""},
 	} {

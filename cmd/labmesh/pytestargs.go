@@ -58,6 +58,7 @@ var pytestOptions = map[string]pytestOption{
 
 	"--pdb": {refused, false, noTerminal}, "--trace": {refused, false, noTerminal}, "--pdbcls": {refused, true, noTerminal}, "-f": {refused, false, noTerminal}, "--looponfail": {refused, false, noTerminal},
 	"--stepwise": {refused, false, noSteps}, "--sw": {refused, false, noSteps}, "--stepwise-skip": {refused, false, noSteps}, "--sw-skip": {refused, false, noSteps},
+	"--sw-reset": {kind: ours}, "--stepwise-reset": {kind: ours},
 	"--lf": {kind: ours}, "--last-failed": {kind: ours}, "--ff": {kind: ours}, "--failed-first": {kind: ours}, "--nf": {kind: ours}, "--new-first": {kind: ours},
 	"--lfnf": {kind: ours, value: true}, "--last-failed-no-failures": {kind: ours, value: true},
 	"--setup-only": {refused, false, noTests}, "--setup-plan": {refused, false, noTests}, "--fixtures": {refused, false, noTests}, "--funcargs": {refused, false, noTests}, "--fixtures-per-test": {refused, false, noTests},
@@ -270,7 +271,7 @@ func (f *testFlags) takeOption(w word) error {
 		return nil
 	}
 	switch w.name {
-	case "-x", "--exitfirst":
+	case "-x", "--exitfirst", "--sw-reset", "--stepwise-reset":
 		f.maxFail = 1
 	case "--maxfail":
 		return number(&f.maxFail)

@@ -27,6 +27,7 @@ func TestArgumentsOfPytest(t *testing.T) {
 		"-xvs -k x":           {"-v -s -k x", func(f *testFlags) bool { return f.failFast && len(f.shown) == 4 }},
 		"-rsN -rx":            {"", func(f *testFlags) bool { return len(f.shown) == 2 }},
 		"--maxfail=3 -q":      {"-q --maxfail=3", func(f *testFlags) bool { return f.maxFail == 3 && !f.failFast }},
+		"--sw-reset":          {"", func(f *testFlags) bool { return f.failFast }},
 		"--maxfail 1":         {"", func(f *testFlags) bool { return f.failFast }},
 		"--co -m x":           {"-m x", func(f *testFlags) bool { return f.collectOnly }},
 		"-n4 --dist loadfile": {"", func(f *testFlags) bool { return f.together == "file" }},

@@ -21,7 +21,7 @@ type Settings struct {
 
 // Of each option the last counts.
 var (
-	stopOption     = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?(-[vqsl]*x[vqsl]*|--exitfirst|--maxfail[=\s"',]+\d+)(?:[\s"',\]]|$)`)
+	stopOption     = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?(-[vqsl]*x[vqsl]*|--exitfirst|--(?:sw|stepwise)(?:-skip|-reset)?|--maxfail[=\s"',]+\d+)(?:[\s"',\]]|$)`)
 	distOption     = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?--dist[=\s"',]+(\w+)`)
 	spreadOption   = regexp.MustCompile(`(^|[\s"',\[])(-[vqslx]*n|--numprocesses)[=\s"',]*(\d|auto|logical)`)
 	junitOption    = regexp.MustCompile(`(?s)^(?:.*[\s"',\[])?--junit-?xml[=\s"',]+([^\s"',\]$~]+)(?:[\s"',\]]|$)`)
@@ -49,6 +49,8 @@ func (p *Suite) Settings(file string, overrides []string) (s Settings) {
 	}
 	if stop := group(stopOption, addopts); strings.HasPrefix(stop, "--maxfail") {
 		s.MaxFail, _ = strconv.Atoi(stop[strings.IndexAny(stop, "0123456789"):]) // more than fit mean any number
+	} else if strings.HasSuffix(stop, "-skip") { // the first failure
+		s.MaxFail = 2
 	} else if stop != "" {
 		s.MaxFail = 1
 	}

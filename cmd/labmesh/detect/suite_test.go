@@ -408,6 +408,7 @@ func TestPytestIsConfiguredToStop(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
 	for text, want := range map[string]int{
+		"[pytest]\naddopts = --sw -q": 1, "[pytest]\naddopts = --stepwise-skip": 2, "[pytest]\naddopts = --swagger": 0,
 		"[pytest]\naddopts = -ra -x\n": 1, "[pytest]\naddopts =\n    -q\n    --maxfail=4\n": 4, "[pytest]\naddopts = -q --maxfail 5": 5, "[pytest]\naddopts = -x --maxfail=3 -q": 3, "[pytest]\naddopts = ['--maxfail=3', '-x']": 1, "[pytest]\naddopts = --no-x\nother = -x\n": 0, "": 0, "[pytest]\naddopts = --maxfail=0": 0,
 	} {
 		must.Do(t, os.WriteFile(filepath.Join(root, "pytest.ini"), []byte(text), 0o600))

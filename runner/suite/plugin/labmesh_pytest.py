@@ -108,7 +108,7 @@ class Plugin:
 
     def pytest_keyboard_interrupt(self, excinfo):
         if excinfo.type.__name__ == "Interrupted":
-            return  # as by --stepwise, between two tests
+            return  # as by session.shouldstop, between two tests
         # As by pytest.exit(returncode=0); a subtest may have failed before.
         well = getattr(excinfo.value, "returncode", None) == 0 and not any(report.failed for some in (self.reports, *self.beside.values()) for report in some)
         self.events.write("interrupted", text=self.helpers.clip(str(excinfo.exconly()), 3000), verdict="skipped" if well else "crashed")
@@ -438,6 +438,8 @@ def hooks(pytest, plugin, typed, seat, needs, cover, machine):
                 config.option.basetemp = None  # pytest would clear it while other interpreters use it
             if hasattr(config.option, "color") and not any(arg.startswith("--color") for arg in plugin.plan.get("args", [])):
                 config.option.color = "no"  # not as an argument: under -p no:terminal there is no such
+            for name in ("stepwise", "stepwise_skip", "stepwise_reset"):  # it would stop this part alone, and fail it as interrupted
+                setattr(config.option, name, False)
             self.required = getattr(getattr(config.pluginmanager.get_plugin("_cov"), "options", None), "cov_fail_under", None)
             yield
 
