@@ -54,7 +54,10 @@ func (l *Lender) spare(now time.Time) (chunks []*chunk) {
 			chunks = append(chunks, c)
 		}
 	}
-	if !q.opts.Divisible || q.verdicts.stopped != "" || stay < 2 || len(chunks) == 0 || q.rest(now) < lendRest.Seconds() {
+	if !q.opts.Divisible || q.verdicts.stopped != "" || stay < 2 || len(chunks) == 0 {
+		return nil
+	}
+	if q.guess(now); newPlan(q, now).rest() < lendRest.Seconds() {
 		return nil
 	}
 	return chunks

@@ -230,8 +230,13 @@ func sooner(a, b slot) int {
 	return cmp.Compare(when(a), when(b))
 }
 
-// rest is how long it takes from now if all slots finish together.
-func (p *plan) rest() float64 { return p.work / p.speed }
+// rest is how long it takes from now if all slots finish together; 0 where there are none.
+func (p *plan) rest() float64 {
+	if len(p.slots) == 0 {
+		return 0
+	}
+	return p.work / p.speed
+}
 
 // ways are how a slot can have more to run: by the interpreter that it has, and by a fresh one, which can also run what comes earlier in
 // the suite than all that the other had.

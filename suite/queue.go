@@ -451,17 +451,8 @@ func (q *Queue) ETA(now time.Time) float64 {
 	if !q.times.Founded() {
 		return 0
 	}
-	return q.rest(now)
-}
-
-// rest is the best guess of that.
-func (q *Queue) rest(now time.Time) float64 {
 	q.guess(now)
-	p := newPlan(q, now)
-	if len(p.slots) == 0 {
-		return 0
-	}
-	return p.rest()
+	return newPlan(q, now).rest()
 }
 
 // Busy is how many chunks run, on how many workers, and the case that one of them has been at for long, if there is one.
