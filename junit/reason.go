@@ -38,6 +38,7 @@ var (
 	tapSays    = regexp.MustCompile(`\A---\n((?: +\w+:.*\n(?: +.*\n)*?)+?) +(?:at:|stack:|\.\.\.)`)
 	tapPlace   = regexp.MustCompile(`\nat:\n  fileName: (.+)\n  lineNumber: (\d+)`)
 	inNotebook = regexp.MustCompile(`\n-{20,}\n(\w+) +Traceback \(most recent call last\)\n`)
+	goesOn     = regexp.MustCompile(`\n\n|\nin .*:\n$`) // to another failure of the test
 	traceback  = "Traceback (most recent call last):\n"
 	takenDown  = "\nin teardown: "
 )
@@ -98,22 +99,13 @@ func firstLine(text string) string {
 	return strings.TrimSpace(line)
 }
 
-// whole is the first line of a text, with the next one where it is only a place or the name of an error.
-func whole(text string) string {
-	line, rest, _ := strings.Cut(text, "\n")
-	if line = strings.TrimSpace(line); strings.HasSuffix(line, ":") && !strings.Contains(line, " ") {
-		return strings.TrimSpace(line + " " + firstLine(rest))
-	}
-	return line
-}
-
 func ofPytest(text string) string {
 	if said := pytestSays.FindAllString("\n"+text, -1); len(said) > 0 {
 		last := said[len(said)-1] // of exceptions that led to one another the last ended the test
 		if m := unparsed.FindStringSubmatch(last); m != nil {
 			return m[3] + " (" + m[1] + ":" + m[2] + ")"
 		}
-		if reason := whole(strings.ReplaceAll(last, "\nE", "\n")[1:]); reason != "" {
+		if reason := pythonError(strings.ReplaceAll(last, "\nE", "\n")[1:]); reason != "" {
 			return reason
 		}
 	}
@@ -187,7 +179,10 @@ func ofTraceback(text string) string {
 	}
 	for rest := parts[len(parts)-1]; len(parts) > 1 && rest != ""; _, rest, _ = strings.Cut(rest, "\n") {
 		if rest[0] != ' ' && rest[0] != '\n' {
-			return whole(rest)
+			if !goesOn.MatchString(rest) { // a traceback that follows is part of its text
+				rest += text[len(strings.Join(parts, traceback)):]
+			}
+			return pythonError(rest)
 		}
 	}
 	return ""

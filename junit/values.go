@@ -64,11 +64,13 @@ func paragraph(text string) (said string) {
 	return said
 }
 
+// indent is how many bytes of blanks a line begins with; -1 where it has nothing else.
+func indent(line string) int {
+	return strings.IndexFunc(line, func(r rune) bool { return !unicode.IsSpace(r) })
+}
+
 // differing are the marked lines of a diff that a text begins with. What is equal in it is indented further than the marks.
 func differing(text string) (said string) {
-	indent := func(line string) int {
-		return strings.IndexFunc(line, func(r rune) bool { return !unicode.IsSpace(r) })
-	}
 	least := len(text)
 	for line := range strings.Lines(text) {
 		if at := indent(line); at >= 0 {
