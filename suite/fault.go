@@ -26,8 +26,8 @@ var (
 // ofCheck is a reason as libraries of checks write it. They have the same first line for unlike faults.
 var ofCheck = regexp.MustCompile(`(?i)assert|\bexpect|^failed$`)
 
-// address is that of an object, which is another in each process.
-var address = regexp.MustCompile(`(at|\|) 0x[0-9a-f]{6,}>`)
+// fleeting is the address of an object, which is another in each process, or the time of a line in a log.
+var fleeting = regexp.MustCompile(`(at|\|) 0x[0-9a-f]{6,}>|\d\d:\d\d:\d\d[.,]\d+`)
 
 // What differs between the messages of tests that fail alike.
 var (
@@ -43,6 +43,7 @@ var notImported = regexp.MustCompile(`^(ModuleNotFound|Import)Error: |^(Syntax|I
 
 // Faults sorts those of the results that which picks by what they say, in the order of the suite. Failures are one fault where
 // their reasons and the places where they were raised are the same; where a test says why it did not fail, or run, the reason alone counts.
+// So it does for an error that several have met at lines of their own.
 func Faults(results []Result, which func(*Result) bool) (faults []Fault) {
 	index, hold, told := map[string]int{}, holders(results), panicked(results, which)
 	for i := range results {
@@ -73,7 +74,7 @@ func Faults(results []Result, which func(*Result) bool) (faults []Fault) {
 			faults[n].Reason = crashOf(first, junit.Reason(first.Last().Message)).reason(true)
 		}
 	}
-	return faults
+	return joinMet(faults)
 }
 
 // cause is what cases have in common that show the same fault, each with a reason of its own.
@@ -90,11 +91,11 @@ func cause(r *Result, reason string) string {
 		return reason + "\n" + r.Case.File + strings.Join(anyAt.FindAllString(message, -1), "")
 	case r.Verdict == labmesh.TestFailed && inPackage.MatchString(reason):
 		at = r.Case.File
-	case at != "" && !strings.Contains(at, r.Case.File): // what all tests go through may name the one that did
+	case at != "" && (r.Verdict == labmesh.TestError && strings.HasPrefix(message, "in setup: ") || !strings.Contains(at, r.Case.File)): // what all tests go through may name the one that did
 		own := strings.NewReplacer(r.Case.ID, "", r.Case.Name, "")
 		return chance.ReplaceAllString(own.Replace(reason), "#") + "\n" + at
 	}
-	return address.ReplaceAllString(reason, "#") + "\n" + at
+	return fleeting.ReplaceAllString(reason, "#") + "\n" + at
 }
 
 // gist is all that a failure of a command says, but for what is its own; "" for others. Of an unknown program the reason is a guess.

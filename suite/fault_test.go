@@ -61,6 +61,12 @@ func TestWhatIsWrongOnceIsOneFault(t *testing.T) {
 	if got := faults(suite.Faults(golang, (*suite.Result).Bad)); got != "1 |1 c_test.go:3: no|2 a_test.go:9: got 1|" {
 		t.Errorf("go: %s", got)
 	}
+	logs := ended("pytest",
+		"a.py::t1 error in setup: \nE   OSError: no server:\nE   pid 11 has ended\n\na.py:6: OSError", "a.py::t2 error in setup: \nE   OSError: no server:\nE   pid 12 has ended\n\na.py:6: OSError",
+		"a.py::t3 failed E   OSError: log:\nE   10:00:01,5 full\n\na.py:9: OSError", "a.py::t4 failed E   OSError: log:\nE   10:00:02,7 full\n\na.py:9: OSError")
+	if got := suite.Faults(logs, (*suite.Result).Bad); len(got) != 2 {
+		t.Errorf("with logs: %s", faults(got))
+	}
 	objects := ended("go", "./p::TestA failed a.go:1: <*E | 0xc0000100>: full", "./q::TestA failed a.go:1: <*E | 0xc0000200>: full")
 	if got := suite.Faults(objects, (*suite.Result).Bad); len(got) != 1 {
 		t.Errorf("with addresses: %s", faults(got))
