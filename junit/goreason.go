@@ -11,6 +11,7 @@ var (
 	goCycle    = regexp.MustCompile(`(?m)\A(package \S+)\n(?:\s+imports .*\n)*?\s+imports .*: (import cycle not allowed.*)$`)
 	goLinks    = regexp.MustCompile(`\A\S*link: running \S+ failed: .*\n(?:.*(?: -o .*|warning: .*|:)\n)*(.+)`) // what the linker of C says, after its command
 	goCompares = regexp.MustCompile(`\A\s*(?i:got|have|want|actual|expected)\b`)
+	goExited   = regexp.MustCompile(`exit status \d+$`) // of a program, whose output may follow
 	example    = regexp.MustCompile(`(?s)\A--- FAIL: Example\S* \(\S+\)\ngot:\n(.*?)\nwant( \(unordered\))?:\n?(.*)`)
 	race       = regexp.MustCompile(`\nWARNING: DATA RACE\n.*\n(?:  (?:runtime|internal|sync)\b.*\n.*\n)*.*\n +(\S+)`)
 )
@@ -81,7 +82,10 @@ func ofGo(text string) string {
 		}
 		return joined(m[1], wrong)
 	}
-	if line == "" || strings.HasSuffix(line, ":") || goCompares.MatchString(below) {
+	if reason := quoting(line + "\n" + below); reason != "" {
+		return joined(m[1], reason)
+	}
+	if line == "" || strings.HasSuffix(line, ":") || goCompares.MatchString(below) || goExited.MatchString(line) {
 		return joined(m[1], line, inLine(below))
 	}
 	return joined(m[1], line)

@@ -1,6 +1,7 @@
 package junit
 
 import (
+	"cmp"
 	"regexp"
 	"strings"
 )
@@ -10,31 +11,34 @@ var explained = regexp.MustCompile(`\n +assert `)
 
 // pythonError is the text of an exception in a line: its first, and where that does not say what was wrong, what stands below it.
 func pythonError(text string) string {
-	if before, stack, quotes := strings.Cut(text, traceback); quotes && raised(stack) != "" {
-		return strings.TrimRight(firstLine(before), ":. ") + ": " + raised(stack)
-	}
-	line, rest, _ := strings.Cut(text, "\n")
-	if line = strings.TrimSpace(line); strings.HasSuffix(line, ":") && !strings.Contains(line, " ") { // only a place, or the name of an error
-		return joined(line, firstLine(rest))
+	if reason := quoting(text); reason != "" {
+		return reason
 	}
 	if at := explained.FindStringIndex(text); at != nil {
 		text = text[:at[0]]
 	}
+	line, rest, _ := strings.Cut(text, "\n")
+	if line = strings.TrimSpace(line); strings.HasSuffix(line, ":") && !strings.Contains(line, " ") { // only a place, or the name of an error
+		return joined(line, cmp.Or(differing(rest), firstLine(rest)))
+	}
 	return withValues(text)
 }
 
-// raised is the last exception in a text that follows the head of a traceback, as another program has printed it; "" where it has none.
-func raised(text string) string {
-	if at := strings.LastIndex(text, traceback); at >= 0 {
-		text = text[at+len(traceback):]
-	}
-	frames := indent(text)
-	if frames < 0 || !strings.HasPrefix(text[frames:], `File "`) {
+// quoting is the first line of a text that quotes tracebacks of another program, with the last exception in them; "" for any other text.
+func quoting(text string) string {
+	before, _, _ := strings.Cut(text, traceback)
+	last := strings.LastIndex(text, traceback)
+	if last < 0 {
 		return ""
 	}
-	for line := range strings.Lines(text) {
+	stack := text[last+len(traceback):]
+	frames := indent(stack)
+	if frames < 0 || !strings.HasPrefix(stack[frames:], `File "`) {
+		return ""
+	}
+	for line := range strings.Lines(stack) {
 		if at := indent(line); at >= 0 && at < frames {
-			return strings.TrimSpace(line)
+			return strings.TrimPrefix(strings.TrimRight(firstLine(before), ":. ")+": "+strings.TrimSpace(line), ": ")
 		}
 	}
 	return ""

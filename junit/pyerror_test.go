@@ -18,6 +18,7 @@ func TestAnErrorOfPythonHasWhatItsFirstLineLeadsTo(t *testing.T) {
 
 		"AssertionError: values differ:\n a=1\n b=2\n":                               "AssertionError: values differ: a=1 b=2",
 		"AssertionError: expected call not found.\nExpected: f(2)\n  Actual: f(1)\n": "AssertionError: expected call not found. Expected: f(2) Actual: f(1)",
+		"AssertionError: \n  same\n- a\n+ b\n":                                       "AssertionError: - a + b",
 		"ValueError: no such mode\nSee the manual.\n":                                "ValueError: no such mode",
 		"AssertionError: " + head:                                                    "AssertionError: Traceback (most recent call last):",
 	} {
@@ -31,6 +32,20 @@ func TestAnErrorOfPythonHasWhatItsFirstLineLeadsTo(t *testing.T) {
 	for _, between := range []string{"\n", "in subtest (n=2):\n"} {
 		if got := junit.Reason(head + frame + "OSError: full\n" + between + child); got != "OSError: full" {
 			t.Errorf("before another failure: %q", got)
+		}
+	}
+}
+
+func TestAGoTestHasWhatItsProgramHasSaid(t *testing.T) {
+	t.Parallel()
+	for said, want := range map[string]string{
+		"exit status 1\nTraceback (most recent call last):\n  File \"a.py\", line 1\nOSError: full": "exit status 1: OSError: full",
+		"tool: exit status 2\nno such flag": "tool: exit status 2 no such flag",
+		"tool: exit status 2":               "tool: exit status 2",
+	} {
+		message := "a_test.go:9: " + strings.ReplaceAll(said, "\n", "\n        ") + "\n--- FAIL: TestA (0.05s)\n"
+		if got := junit.Reason(message); got != "a_test.go:9: "+want {
+			t.Errorf("%q: %q, want %q", message, got, want)
 		}
 	}
 }

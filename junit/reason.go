@@ -173,6 +173,9 @@ func tracebacks(text string) []string {
 }
 
 func ofTraceback(text string) string {
+	if goSays.MatchString(text) {
+		return "" // a test of Go quotes it
+	}
 	parts := tracebacks(text)
 	if m := unparsedIn.FindStringSubmatch(parts[len(parts)-1]); m != nil {
 		return m[3] + " (" + m[1] + ":" + m[2] + ")"

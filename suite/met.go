@@ -18,10 +18,12 @@ const (
 
 var (
 	goChecked = regexp.MustCompile(`^\S+\.go:\d+: (.*)`)
-	// ofTestify has the error, and after it what the test has to add.
-	ofTestify = regexp.MustCompile(`^(Received unexpected error: \S+ \S+ \S.*?)( \(.*)?$`)
-	// goCompares is what a test says of a wrong value. Unlike bugs may have the same.
+	// goUnexpected says that it is an error. Testify has after it what the test adds.
+	goUnexpected = regexp.MustCompile(`^((?i:received unexpected error|expected (?:no|nil) err(?:or)?,? (?:but )?got):? \S+ \S+ \S.*?)( \(.*)?$`)
+	// goCompares is what a test says of a wrong value.
 	goCompares = regexp.MustCompile(`(?i)\b(got|want(ed)?|have|expect(ed)?|actual|(not )?equal|should|must|mismatch|assert\w*|wrong)\b|[!=]=`)
+	// goExited is all that Go says of a program that has failed, for whatever reason.
+	goExited = regexp.MustCompile(`(exit status \d+|signal: \w+)( \(.*)?$`)
 	// pythonNames is an error that names something, as one of an index out of range does not.
 	pythonNames = regexp.MustCompile(`^[\w.]+(Error|Exception): .*('.+'|\w\(\))`)
 )
@@ -45,10 +47,10 @@ func (f Fault) met() string {
 // goError is the error in the reason of a Go test; "" where it has none. One that is passed on has a colon.
 func goError(reason string) string {
 	said := goChecked.FindStringSubmatch(reason)
-	if said == nil {
+	if said == nil || goExited.MatchString(reason) {
 		return ""
 	}
-	if m := ofTestify.FindStringSubmatch(said[1]); m != nil {
+	if m := goUnexpected.FindStringSubmatch(said[1]); m != nil {
 		return m[1]
 	}
 	if !strings.Contains(said[1], ": ") || len(strings.Fields(said[1])) < wordsAtLeast || goCompares.MatchString(said[1]) {
