@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -112,6 +113,19 @@ func (s *shipping) of(root string) (rules []string, from map[string]string) {
 		rules, from[r] = append(rules, r), typed
 	}
 	return rules, from
+}
+
+// included are the paths that --include names from the top of a directory, with slashes.
+func (s *shipping) included(root string) (paths []string) {
+	rules, _ := s.of(root)
+	for _, rule := range rules {
+		if pattern, includes := strings.CutPrefix(rule, "!"); includes {
+			pattern, _, _ = strings.Cut(pattern, "/**")
+			found, _ := fs.Glob(os.DirFS(root), strings.Trim(pattern, "/")) // a pattern that matches nothing is named later
+			paths = append(paths, found...)
+		}
+	}
+	return paths
 }
 
 // send packs a directory, sends what the mesh lacks of it, and says on stderr

@@ -50,6 +50,9 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	asking.Go(func() { project = p.Project(ctx) }) // it starts an interpreter
 	asking.Go(func() { commit = withRepository(gitLabels(p.Root), p.Root) })
 	uses := p.Uses()
+	if len(p.Ship) > 0 {
+		p.Beside = append(p.Beside, f.ship.included(p.Root)...)
+	}
 	named := detect.TakeNamed(&p.Suite, uses.Paths)
 	var built []string
 	opts := client.BundleOptions{Paths: p.Ship, Beside: p.Beside, Rules: p.Asked, Built: p.Built}
