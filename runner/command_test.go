@@ -148,6 +148,7 @@ func TestACommandThatEndsEarlySaysWhereAndWhy(t *testing.T) {
 		"a test that hangs":       {amid + long, "", "exec sleep 600", "timeout: the command was ended while running A.Dies: it ran longer than 5s"},
 		"a long dump":             {"", "a.rb:1: [BUG] Segmentation fault at 0x37\n" + long, "kill -ABRT $$", "crashed: the command crashed: SIGABRT: a.rb:1: [BUG] Segmentation fault"},
 		"the heap of Deno":        {"", "#\n# Fatal JavaScript out of memory: Reached heap limit\n#\n", "kill -TRAP $$", "crashed: the command crashed: SIGTRAP: Fatal JavaScript out of memory: Reached heap limit"},
+		"npx finds nothing":       {long, "npm error code E404\nnpm error no such package\nnpm error A complete log of this run can be found in: a.log\n", "exit 1", "error: npm: no such package"},
 		"an empty report":         {long, "loading\nno db\n", ": >$1; exit 3", "error: no report; the last line on stderr: no db"},
 		"a usage":                 {"", "Usage: tool\nSee the manual.\n", "exit 2", "error: the command ended with exit code 2 and wrote no report: it has stopped early, or does not take {junit} as the path for JUnit XML or for a directory of such files"},
 		"an exit under Jest":      {"", "  ●  process.exit called with \"3\"\n\n  at a.x:1\n", "exit 3", `error: process.exit called with "3"`},

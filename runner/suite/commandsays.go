@@ -111,8 +111,26 @@ func (c *commandOutput) whyItFailed(unreported bool) string {
 		return why
 	}
 	printed := junit.Text(c.lastOf(output.Stderr, stderrKept)).Plain()
+	if why := npmSays(printed); why != "" {
+		return why
+	}
 	if last := lastLine(strings.TrimSpace(printed)); last != "" && !strings.Contains(strings.ToLower(printed), "usage") {
 		return "no report; the last line on stderr: " + last
+	}
+	return ""
+}
+
+var (
+	npmError = regexp.MustCompile(`(?m)^npm (?:error|ERR!) +(\S.*)`)
+	npmField = regexp.MustCompile(`^(code|syscall|errno|path) \S+$|^A complete log of this run`)
+)
+
+// npmSays is why npm or npx has given up; "" where it has not. Its last line only names its log.
+func npmSays(printed string) string {
+	for _, m := range npmError.FindAllStringSubmatch(printed, -1) {
+		if !npmField.MatchString(m[1]) {
+			return "npm: " + clip(m[1], lastLineKept)
+		}
 	}
 	return ""
 }
