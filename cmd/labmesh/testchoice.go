@@ -39,6 +39,9 @@ func (f *choiceFlags) choice(a *app, p *testPlan) (suiterun.Choice, error) {
 		return c, nil
 	}
 	base, named := baseOf(p.Root, f.changed)
+	if base == "" && git(p.Root, "rev-parse", "--git-dir") == "" {
+		return c, usagef("--changed asks git, and %s is no work tree of git: --new-first begins with the tests that were written last", p.Root)
+	}
 	if base == "" {
 		return c, usagef("--changed=%s: git knows no such branch or commit in %s: name one, e.g. --changed=origin/main", f.changed, p.Root)
 	}

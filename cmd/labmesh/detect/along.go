@@ -19,7 +19,9 @@ var (
 	// manifests make a directory a project of another language.
 	manifests = strings.Fields("package.json deno.json Cargo.toml pom.xml build.gradle build.gradle.kts CMakeLists.txt meson.build Gemfile composer.json")
 	// hiddenConfig sets a test runner up. Other hidden files may hold secrets.
-	hiddenConfig = regexp.MustCompile(`^\.(rspec|(mocha|babel|swc|tap)rc(\.\w+)?)$`)
+	hiddenConfig = regexp.MustCompile(`^\.(rspec|(mocha|babel|swc|tap|nyc|c8|browserslist)rc(\.\w+)?)$`)
+	// nestedConfig does so from a hidden directory.
+	nestedConfig = []string{".config/nextest.toml", ".mvn/jvm.config"}
 )
 
 // otherProject lists the entries of such a project for which there is room. A home directory is none, whatever lies in it.
@@ -32,6 +34,11 @@ func otherProject(root string) (names []string) {
 	for _, e := range entries {
 		name, at := e.Name(), filepath.Join(root, e.Name())
 		if (!private.MatchString(name) || hiddenConfig.MatchString(name)) && !isMade(at) && left.take(at) {
+			names = append(names, name)
+		}
+	}
+	for _, name := range nestedConfig {
+		if isFile(filepath.Join(root, name)) {
 			names = append(names, name)
 		}
 	}

@@ -496,13 +496,14 @@ func TestOutsideGitACommandHasItsProjectOrWhatItsTestsImport(t *testing.T) {
 		home    bool
 		want    string
 	}{
-		{"package.json", false, ".mocharc.yml calc.js lib notes.txt package.json test"},
+		{"package.json", false, ".mocharc.yml calc.js lib notes.txt package.json test .config/nextest.toml"},
 		{"package.json", true, "calc.js"},
 		{"other.json", false, "calc.js lib"},
 	} {
 		root := tree(t, map[string]string{
 			c.project: "", "test/a.test.js": "require('../calc')\nimport b from \"../lib\"\nrequire('notes')", "calc.js": "", "lib/index.js": "",
 			"notes.txt": "", ".mocharc.yml": "", ".npmrc": "", "credentials.json": "", "node_modules/a/b.js": "", "out/CMakeCache.txt": "", "large/set": "",
+			".config/nextest.toml": "", ".config/other": "",
 		})
 		t.Chdir(root)
 		t.Setenv("HOME", map[bool]string{true: root}[c.home])
