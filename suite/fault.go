@@ -154,9 +154,9 @@ func raisedAt(message string) string {
 	return ""
 }
 
-// Parted is the first test that failed in another task than a test before it in its file ran in; nil where there is none.
+// Parted is the first test of some faults that failed in another task than a test before it in its file ran in; nil where there is none.
 // It may need what that one leaves behind. It does not where its fault also shows in a test that ran after all before it.
-func Parted(results []Result) *Result {
+func Parted(results []Result, faults []Fault) *Result {
 	tasks, several, parted := map[string]labmesh.TaskID{}, map[string]bool{}, map[string]bool{}
 	for i := range results {
 		r := &results[i]
@@ -169,12 +169,11 @@ func Parted(results []Result) *Result {
 		}
 		tasks[file], parted[r.Case.ID] = task, several[file]
 	}
-	failed := func(r *Result) bool {
-		return r.Bad() && !notBuilt(r.Last()) && (r.Verdict == labmesh.TestFailed || r.Verdict == labmesh.TestError)
-	}
-	for _, f := range Faults(results, failed) {
-		if !slices.ContainsFunc(f.Cases, func(r *Result) bool { return !parted[outermost(r)] }) {
-			return f.Cases[0]
+	for _, f := range faults {
+		first := f.Cases[0]
+		failed := !notBuilt(first.Last()) && (first.Verdict == labmesh.TestFailed || first.Verdict == labmesh.TestError)
+		if failed && !slices.ContainsFunc(f.Cases, func(r *Result) bool { return !parted[outermost(r)] }) {
+			return first
 		}
 	}
 	return nil

@@ -121,6 +121,10 @@ func TestJUnitHasTheNamesOfTheFramework(t *testing.T) {
 	}
 }
 
+func parted(results []suite.Result) *suite.Result {
+	return suite.Parted(results, suite.Faults(results, (*suite.Result).Bad))
+}
+
 func TestAFailureAfterTheFileWasPartedIsFound(t *testing.T) {
 	t.Parallel()
 	for ran, want := range map[string]string{ // each test: its file, its task, whether it passed, and perhaps why not
@@ -136,7 +140,7 @@ func TestAFailureAfterTheFileWasPartedIsFound(t *testing.T) {
 			results = append(results, r)
 		}
 		got := ""
-		if r := suite.Parted(results); r != nil {
+		if r := parted(results); r != nil {
 			got = r.Case.ID
 		}
 		if got != want {
@@ -195,10 +199,10 @@ func TestASubtestIsNotAfterTheTestsThatFollowItsOwn(t *testing.T) {
 		run := suite.Run{TestCase: labmesh.TestCase{Framework: "go"}, Source: suite.Source{Task: task}}
 		return suite.Result{Case: suite.Case{ID: "a/pkg::" + name, File: "a/pkg", Name: name}, Verdict: v, Runs: []suite.Run{run}}
 	}
-	if r := suite.Parted([]suite.Result{ran("TestA", "1", labmesh.TestFailed), ran("TestB", "2", labmesh.TestPassed), ran("TestA/x", "1", labmesh.TestFailed)}); r != nil {
+	if r := parted([]suite.Result{ran("TestA", "1", labmesh.TestFailed), ran("TestB", "2", labmesh.TestPassed), ran("TestA/x", "1", labmesh.TestFailed)}); r != nil {
 		t.Error(r.Case.Name)
 	}
-	if suite.Parted([]suite.Result{ran("TestA", "1", labmesh.TestPassed), ran("TestB", "2", labmesh.TestFailed), ran("TestB/x/y", "2", labmesh.TestFailed)}) == nil {
+	if parted([]suite.Result{ran("TestA", "1", labmesh.TestPassed), ran("TestB", "2", labmesh.TestFailed), ran("TestB/x/y", "2", labmesh.TestFailed)}) == nil {
 		t.Error("it is not after those before its own")
 	}
 }
@@ -209,7 +213,7 @@ func TestAPackageThatDoesNotBuildNeedsNoEarlierTest(t *testing.T) {
 		run := suite.Run{TestCase: labmesh.TestCase{Verdict: labmesh.TestError, Message: "undefined: f\n[build failed]\n"}, Source: suite.Source{Task: task}}
 		return suite.Result{Case: suite.Case{ID: "pkg::" + name, File: "pkg", Name: name}, Verdict: labmesh.TestError, Runs: []suite.Run{run}}
 	}
-	if r := suite.Parted([]suite.Result{unbuilt("TestA", "1"), unbuilt("TestB", "2")}); r != nil {
+	if r := parted([]suite.Result{unbuilt("TestA", "1"), unbuilt("TestB", "2")}); r != nil {
 		t.Error(r.Case.Name)
 	}
 }

@@ -15,8 +15,8 @@ import (
 // What helps where failures may come from the way in which a suite was run.
 
 // parted says what helps where tests build on one another.
-func (p *page) parted() {
-	r := suite.Parted(p.rep.Results)
+func (p *page) parted(faults []suite.Fault) {
+	r := suite.Parted(p.rep.Results, faults)
 	if r == nil || p.rep.Framework == suiterun.Command {
 		return
 	}

@@ -192,7 +192,7 @@ func (h *hinter) module(message string) []string {
 		case len(h.sent) > 0 && !within(dir, h.sent):
 			return []string{m[1] + " is in " + printable(dir) + ", which was not sent: --bundle ."}
 		case present(filepath.Join(h.ship.root, dir), "__init__") == "": // else it is a namesake, as app/celery.py
-			return []string{m[1] + " is in " + printable(dir) + ", where Python did not look there: --env PYTHONPATH=" + printable(shellWord(dir))}
+			return []string{m[1] + " is in " + printable(dir) + ", and Python did not look there: --env PYTHONPATH=" + printable(shellWord(dir))}
 		}
 	}
 	return nil

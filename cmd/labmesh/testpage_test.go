@@ -64,7 +64,7 @@ func TestAGoPackageThatFailsAfterSomeOfItsTestsHasAHint(t *testing.T) {
 		{Case: suite.Case{ID: "./a::TestA", File: "./a"}, Verdict: labmesh.TestPassed, Runs: []suite.Run{{Source: suite.Source{Task: "one"}}}},
 		{Case: suite.Case{ID: "./a", File: "./a"}, Verdict: labmesh.TestError, Runs: []suite.Run{{Source: suite.Source{Task: "two"}}}},
 	}}}
-	if p.parted(); !strings.Contains(p.String(), "other processes ran some tests of ./a. ") {
+	if p.parted(suite.Faults(p.rep.Results, (*suite.Result).Bad)); !strings.Contains(p.String(), "other processes ran some tests of ./a. ") {
 		t.Errorf("%q", p.String())
 	}
 }

@@ -40,7 +40,7 @@ func (r *testRun) report(rep *suiterun.Report, ok bool, files []brought, covered
 	bad := suite.Faults(rep.Results, (*suite.Result).Bad)
 	broken := suite.Uncollected(rep.Errors)
 	page.details(bad)
-	page.parted()
+	page.parted(bad)
 	page.crowded(bad)
 	page.partial(bad)
 	page.partialCommand(bad)

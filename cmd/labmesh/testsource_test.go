@@ -24,7 +24,7 @@ func TestAModuleThatIsElsewhereInTheSuiteIsNamed(t *testing.T) {
 	if got := h.of("No module named 'trip._version'"); len(got) > 0 { // Python did look there
 		t.Errorf("%q", got)
 	}
-	want := "trip is in python, where Python did not look there: --env PYTHONPATH=python"
+	want := "trip is in python, and Python did not look there: --env PYTHONPATH=python"
 	if got := h.of("E   ModuleNotFoundError: No module named 'trip.deep'"); len(got) != 1 || got[0] != want {
 		t.Errorf("%q", got)
 	}

@@ -49,7 +49,7 @@ func (p *Suite) Settings(file string, overrides []string) (s Settings) {
 	}
 	if stop := group(stopOption, addopts); strings.HasPrefix(stop, "--maxfail") {
 		s.MaxFail, _ = strconv.Atoi(stop[strings.IndexAny(stop, "0123456789"):]) // more than fit mean any number
-	} else if strings.HasSuffix(stop, "-skip") { // the first failure
+	} else if strings.HasSuffix(stop, "-skip") { // it goes on after the first failure
 		s.MaxFail = 2
 	} else if stop != "" {
 		s.MaxFail = 1
