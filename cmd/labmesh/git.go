@@ -52,7 +52,10 @@ func withCommit(labels, commit map[string]string) map[string]string {
 }
 
 // git is what a git command prints in dir, "" when it fails.
-func git(dir string, args ...string) string {
+func git(dir string, args ...string) string { return strings.TrimSpace(gitOutput(dir, args...)) }
+
+// gitOutput is the same with the blanks around it.
+func gitOutput(dir string, args ...string) string {
 	ctx, cancel := context.WithTimeout(context.Background(), gitPatience)
 	defer cancel()
 	cmd := osexec.CommandContext(ctx, "git", args...)
@@ -61,5 +64,5 @@ func git(dir string, args ...string) string {
 	if err != nil {
 		return ""
 	}
-	return strings.TrimSpace(string(out))
+	return string(out)
 }

@@ -77,8 +77,8 @@ func baseOf(dir, branch string) (commit, named string) {
 }
 
 // gitFiles are the files that a git command lists, as seen from dir.
-func gitFiles(dir string, args ...string) (files []string) {
-	for file := range strings.SplitSeq(git(dir, append([]string{"-c", "core.quotePath=false"}, args...)...), "\n") {
+func gitFiles(dir, command string, args ...string) (files []string) {
+	for file := range strings.SplitSeq(gitOutput(dir, append([]string{command, "-z"}, args...)...), "\x00") {
 		if file = path.Clean(filepath.ToSlash(file)); file != "." {
 			files = append(files, file)
 		}
