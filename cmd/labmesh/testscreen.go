@@ -117,7 +117,7 @@ func (s *screen) plainLine(p suiterun.Progress) string {
 		parts = append(parts, "waiting: "+shorten(p.Waiting, cellCharsMax))
 	case p.Workers == 1:
 		parts = append(parts, "1 worker busy")
-	default:
+	case p.Workers > 1:
 		parts = append(parts, fmt.Sprintf("%d workers busy", p.Workers))
 	}
 	if left := s.left(p); left != "" {

@@ -122,7 +122,7 @@ func (f Framework) tools() []string {
 // Progress is how far a run is.
 type Progress struct {
 	Collecting  bool          `json:"collecting,omitempty"`
-	Waiting     string        `json:"waiting,omitempty"` // why nothing runs, "" when something does
+	Waiting     string        `json:"waiting,omitempty"` // why nothing runs, "" when something does or all has
 	Counts      suite.Counts  `json:"counts"`
 	Chunks      int           `json:"chunks"`            // that run
 	Workers     int           `json:"workers"`           // that run one

@@ -386,7 +386,9 @@ func (r *runner) show(final bool) {
 	p.Chunks, p.Workers, p.Stalled = r.queue.Busy(now)
 	p.ETA = time.Duration(r.queue.ETA(now) * float64(time.Second))
 	if p.Chunks == 0 && !final {
-		p.Waiting = cmp.Or(r.others.waits(), r.fleet.waits(r.chunks))
+		if p.Waiting = r.others.waits(); p.Waiting == "" && !r.queue.Done() {
+			p.Waiting = r.fleet.waits(r.chunks)
+		}
 	}
 	if n := r.queue.Failures(); n != r.seen || final {
 		r.seen = n

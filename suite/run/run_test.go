@@ -357,6 +357,27 @@ func TestAReasonToWaitIsNotSaidAgainForItsEstimate(t *testing.T) {
 	})
 }
 
+// The second worker is yet to collect then, and is waited for: it may have further tests.
+func TestNoWorkerIsToBeginAfterTheLastTest(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := newFake("w1", "w2")
+		m.collected, m.machines = lines(3), map[labmesh.WorkerID]fakeMachine{"w2": {queue: 20 * time.Second, hardware: []string{"cuda"}}}
+		var shown []string
+		cfg := config(m)
+		cfg.Show = func(p run.Progress) {
+			if !p.Collecting && !p.Final && p.Counts.Done() == p.Counts.Total {
+				shown = append(shown, p.Waiting)
+			}
+		}
+		must.Get(run.Run(t.Context(), cfg))(t)
+		if len(shown) == 0 || slices.Contains(shown, "for a worker to begin") {
+			t.Errorf("after the last test it waits %q", shown)
+		}
+		m.wg.Wait()
+	})
+}
+
 // As right after a start, when a worker has registered and its tools are still being asked. The word
 // that it has them comes at any time: while the tests are collected, later, or never, with a broken stream.
 func TestAWorkerThatTellsOfItsToolsLaterIsUsed(t *testing.T) {
