@@ -77,6 +77,32 @@ func TestASuiteRunsAgainByItsButton(t *testing.T) {
 	p.until(time.Minute, "two runs", `document.querySelectorAll("main tbody a[href^='#/tests/']").length === 2`)
 }
 
+// TestAFailedSuiteIsListedOnce among what has failed, by the name of its project, and leads to its tests.
+func TestAFailedSuiteIsListedOnce(t *testing.T) {
+	n := start(t, lab.Config{Nodes: 1, Slots: 1}).Nodes[0]
+	for project, more := range map[string]string{"apples": "", "pears": "def test_b(): pass\n"} {
+		dir := filepath.Join(t.TempDir(), project)
+		must.Do(t, os.Mkdir(dir, 0o700))
+		must.Do(t, os.WriteFile(filepath.Join(dir, "test_a.py"), []byte("def test_a(): assert 0\n"+more), 0o600))
+		cmd := n.Command(t.Context(), "test", "--label", "repository="+project, ".")
+		cmd.Dir = dir
+		if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != 1 {
+			t.Fatalf("%v: %s", err, out)
+		}
+	}
+	p := browse(t, 1280, 1000)
+	p.do(chromedp.Navigate(link(t, n)))
+	p.says("tests failed")
+	const listed = `[...document.querySelectorAll("li:has(.cause)")].map((li) => li.querySelector("a").innerText + ": " + li.querySelector(".cause").innerText).sort().join("; ")`
+	if got := eval[string](p, listed); got != "apples: 1 of 1 tests failed; pears: 1 of 2 tests failed" {
+		t.Error(got)
+	}
+	p.do(chromedp.Click("li:has(.cause) a"))
+	p.says("its tests")
+	p.do(chromedp.Click("main a[href^='#/tests/']"))
+	p.says("1 test failed")
+}
+
 // TestASuiteThatCouldNotCollectHasNotPassed, whether other tests of it have or none ran.
 func TestASuiteThatCouldNotCollectHasNotPassed(t *testing.T) {
 	n, dir := start(t, lab.Config{Nodes: 1, Slots: 1}).Nodes[0], t.TempDir()

@@ -11,6 +11,16 @@ const empty = (v) => !v || (typeof v === "object" && !Object.keys(v).length);
 /** A task as it was submitted, without what is as usual. @param {Record<string, any>} t as the API shows it @returns {Task} */
 export const specOf = (t) => Object.fromEntries(own.filter((f) => f === "config" || (f === "priority" ? t[f] !== 1 : !empty(t[f]))).map((f) => [f, t[f]]));
 
+/** The id of the suite that a task runs, or runs a part of. @param {Record<string, any>} t @returns {string | undefined} */
+export const suiteOf = (t) => (t.type === "suite" || t.type === "test" ? /^suite-([^-.]+)/.exec(t.task_id)?.[1] : undefined);
+
+/**
+ * What people call a task. A suite is named by its paths, and "." or "./..." tells nothing without the repository.
+ * @param {string | null | undefined} name
+ * @param {string | null | undefined} repository
+ */
+export const nameOf = (name, repository) => (repository ? name?.replace(/^\.(\/(\.\.\.)?)?(?=$|, )/, () => repository) : name);
+
 /** The same task once more. A suite needs a new id, by which its tasks are called: see Spec.Again. @param {Record<string, any>} t @returns {Task} */
 export function onceMore(t) {
   const spec = structuredClone(specOf(t));

@@ -5,6 +5,7 @@ import { counter } from "../lib/counts.js";
 import { count, counted, duration } from "../lib/format.js";
 import { meshNow, now, useData, useEvents } from "../lib/live.js";
 import { href } from "../lib/route.js";
+import { nameOf, suiteOf } from "../lib/task.js";
 import { Empty, Figure, Head, Loading, Note, Said, Section, State, Table, TaskLink, Time, Trouble, WorkerLink } from "../lib/ui.js";
 import { TaskStream } from "./taskstream.js";
 
@@ -81,6 +82,7 @@ function Missing({ machines }) {
 
 /**
  * What failed in the last hour, by cause. Numbers and ids in errors do not make them different, exit codes do.
+ * A suite that has failed speaks for its parts.
  * @param {AbortSignal} signal
  * @returns {Promise<any[]>}
  */
@@ -92,10 +94,12 @@ async function failures(signal) {
   const { tasks } = await get("api/tasks", { status: "failed", newest: true, limit: 100 }, signal);
   /** @type {Map<string, any>} */
   const kinds = new Map();
+  const suites = new Set(tasks.filter((/** @type {any} */ t) => t.type === "suite").map((/** @type {any} */ t) => t.task_id));
   for (const t of tasks) {
-    if (Date.parse(t.ended) < since.getTime()) continue;
-    const kind = `${t.cause} ${(t.error ?? "").replace(/[0-9a-f]{8,}|\d+/g, "#")} ${t.error?.match(/exit code \d+/) ?? ""}`;
-    kinds.set(kind, { ...t, last: t.ended, machines: 1, tasks: (kinds.get(kind)?.tasks ?? 0) + 1 });
+    if (Date.parse(t.ended) < since.getTime() || (t.type === "test" && t.cause === "exit" && suites.has(`suite-${suiteOf(t)}`))) continue;
+    const repository = t.labels?.repository;
+    const kind = t.cause === "tests" ? `${repository}\n${t.name}` : `${t.cause} ${(t.error ?? "").replace(/[0-9a-f]{8,}|\d+/g, "#")} ${t.error?.match(/exit code \d+/) ?? ""}`;
+    kinds.set(kind, { ...t, repository, last: t.ended, machines: 1, tasks: (kinds.get(kind)?.tasks ?? 0) + 1 });
   }
   return [...kinds.values()].sort((a, b) => b.tasks - a.tasks);
 }
@@ -106,7 +110,7 @@ function Failed() {
     ${error ? html`<${Trouble} error=${error} retry=${reload} />` : !data ? html`<${Loading} />` : !data.length ? html`<p class="dim">Nothing.</p>` : html`
       <ul class="plain">${data.slice(0, causesMax).map((f) => html`<li key=${f.task_id}>
         <b class="bad"><span aria-hidden="true">✗</span> ${count(f.tasks)} ×</b> <span class="cause">${firstLine(f.error) || f.cause || "its page says why"}</span><br />
-        <span class="dim">${f.tasks > 1 ? "last " : ""}<${TaskLink} id=${f.task_id} name=${f.name} /> <${Time} at=${f.last} />${f.machines > 1 ? ` · on ${f.machines} machines` : ""}</span>
+        <span class="dim">${f.tasks > 1 ? "last " : ""}<${TaskLink} id=${f.task_id} name=${nameOf(f.name, f.repository)} /> <${Time} at=${f.last} />${f.machines > 1 ? ` · on ${f.machines} machines` : ""}</span>
       </li>`)}</ul>
       ${data.length > causesMax && html`<p class="dim">And others: the ${causesMax} most frequent causes are shown.</p>`}`}
   <//>`;

@@ -4,6 +4,7 @@ import { get, may, report } from "../../lib/api.js";
 import { count } from "../../lib/format.js";
 import { meshNow, useData, useEvents } from "../../lib/live.js";
 import { choose, go, href, route } from "../../lib/route.js";
+import { nameOf } from "../../lib/task.js";
 import { Act, Choice, Empty, Filter, Head, Loading, Note, Section, State, Table, TaskLink, Time, Took, Trouble, WorkerLink } from "../../lib/ui.js";
 import { because, cancel, live } from "./words.js";
 
@@ -82,7 +83,7 @@ export default function List() {
 
 /** @param {Record<string, string>} hosts */
 const columns = (hosts) => [
-  { name: "task", wide: true, cell: (/** @type {Task} */ t) => html`<${TaskLink} id=${t.task_id} name=${t.name} /> ${Object.entries(t.labels ?? {}).map(([k, v]) => html`<a class="tag" href=${href("tasks", [], { label: `${k}=${v}` })}>${k}=${v}</a>`)}
+  { name: "task", wide: true, cell: (/** @type {Task} */ t) => html`<${TaskLink} id=${t.task_id} name=${nameOf(t.name, t.labels?.repository)} /> ${Object.entries(t.labels ?? {}).map(([k, v]) => html`<a class="tag" href=${href("tasks", [], { label: `${k}=${v}` })}>${k}=${v}</a>`)}
     ${t.cause && t.status !== "completed" && html`<div class="dim">${because(t.cause, t.error)}</div>`}` },
   { name: "state", cell: (/** @type {Task} */ t) => html`<span class="keep"><${State} of=${t.status} />${t.attempts > 1 && html` <span class="dim num" title=${`${t.attempts} attempts`}>×${t.attempts}</span>`}</span>` },
   { name: "on", cell: (/** @type {Task} */ t) => html`<span class="keep"><${WorkerLink} id=${t.worker_id} hostname=${hosts[t.worker_id]} /></span>` },

@@ -4,7 +4,7 @@ import { get, may, url } from "../../lib/api.js";
 import { bytes, count, counted, duration } from "../../lib/format.js";
 import { now, useData, useEvents } from "../../lib/live.js";
 import { go, href } from "../../lib/route.js";
-import { commandLine, specOf, yaml } from "../../lib/task.js";
+import { commandLine, nameOf, specOf, suiteOf, yaml } from "../../lib/task.js";
 import { Act, Command, Copy, Head, Loading, Note, Section, State, Table, TaskLink, Time, Took, Trouble, WorkerLink } from "../../lib/ui.js";
 import { useHosts } from "./list.js";
 import { Stream } from "./stream.js";
@@ -22,10 +22,11 @@ export default function One({ id }) {
     if (mine) set((task) => ({ ...task, ...mine.task }));
   });
   if (!t) return html`<${Head} title="Task" /><${Trouble} error=${error} retry=${reload} />${!error && html`<${Loading} />`}`;
-  const running = live.includes(t.status), attempts = attemptsOf(t);
+  const running = live.includes(t.status), attempts = attemptsOf(t), suite = suiteOf(t);
   const dealt = t.type === "test" && Boolean(t.config?.share); // its suite gave it tests while it ran: alone it would run none
   return html`
-    <${Head} title=${t.name || id}><${State} of=${t.status} />
+    <${Head} title=${nameOf(t.name, t.labels?.repository) || id}><${State} of=${t.status} />
+      ${suite && html`<a href=${href("tests", [suite])}>${t.type === "suite" ? "its tests" : "its suite"}</a>`}
       ${may("submit") && html`<span class="push">
         ${running && t.status !== "cancelling" && html`<${Act} key="cancel" tone="danger" sure="Really cancel it?" act=${() => cancel(id)}>Cancel<//>`}
         ${!running && !dealt && html`<${Act} key="again" act=${async () => go(href("tasks", [(await again(t)).task_id]))}>Run again<//> <a href=${href("submit", [], { again: id })}>change it first</a>`}</span>`}
