@@ -78,6 +78,16 @@ func (k *known) ordered(wanted func(*api.EventTask) bool) []*api.EventTask {
 	return list
 }
 
+// suiteTells reports whether a task is a part of a suite in which tests have failed. They may pass on a retry: the suite has the last word.
+func (k *known) suiteTells(t *api.EventTask) bool {
+	id, ofSuite := strings.CutPrefix(string(t.ID), api.SuiteTaskPrefix)
+	end := strings.IndexAny(id, "-.")
+	if !ofSuite || end < 0 || t.Kind != labmesh.Test || cmp.Or(t.Cause, t.Task.Cause) != api.Text(labmesh.CauseExit) {
+		return false
+	}
+	return k.tasks[labmesh.TaskID(api.SuiteTaskPrefix+id[:end])] != nil
+}
+
 // host is what people call a worker: its machine, and its id where several are on machines of one name.
 func (k *known) host(id api.Text) string {
 	if name := k.names[labmesh.WorkerID(id)]; name != "" {

@@ -72,9 +72,9 @@ func rank(p labmesh.Phase) int {
 	return 0
 }
 
-// failed reports whether a task failed not long ago.
+// failed reports whether a task failed not long ago, and is the one to tell of that.
 func (m *model) failed(t *api.EventTask) bool {
-	return (t.Status == labmesh.Failed || t.Status == labmesh.TimedOut) && m.now.Sub(t.Ended.Time) < recent
+	return (t.Status == labmesh.Failed || t.Status == labmesh.TimedOut) && m.now.Sub(t.Ended.Time) < recent && !m.mesh.suiteTells(t)
 }
 
 // matches reports whether the filter lets a text through, which is several words.

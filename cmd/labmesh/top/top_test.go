@@ -190,3 +190,26 @@ func TestAnOldAnswerUndoesNothing(t *testing.T) {
 		t.Error("the screen does not say that the node is gone, or it is asked all the same")
 	}
 }
+
+func TestASuiteSpeaksForItsParts(t *testing.T) {
+	t.Parallel()
+	m := &model{now: noon}
+	add := func(id string, kind labmesh.Kind, status labmesh.Phase, cause labmesh.Cause) {
+		e := task(id, "", status, "w1", time.Minute)
+		e.Kind, e.Cause = kind, api.Text(cause)
+		m.apply(&api.Event{Type: labmesh.TaskEnded, Task: &e})
+	}
+	add("suite-a", labmesh.Suite, labmesh.Failed, labmesh.CauseTests)
+	add("suite-a-open-1", labmesh.Test, labmesh.Failed, labmesh.CauseExit)
+	add("suite-a.2-tests-1", labmesh.Test, labmesh.Failed, labmesh.CauseExit)
+	add("suite-a-lost", labmesh.Test, labmesh.Failed, labmesh.CauseWorkerLost)
+	add("suite-flaky", labmesh.Suite, labmesh.Completed, "")
+	add("suite-flaky-open-1", labmesh.Test, labmesh.Failed, labmesh.CauseExit)
+	add("suite-terminal-open-1", labmesh.Test, labmesh.Failed, labmesh.CauseExit)
+	if got := strings.Join(m.ids(), " "); got != "suite-a suite-a-lost suite-terminal-open-1" {
+		t.Error(got)
+	}
+	if m.view = viewTasks; len(m.ids()) != 7 {
+		t.Errorf("all tasks: %v", m.ids())
+	}
+}
