@@ -1,13 +1,18 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/api"
 	"github.com/labmesh/labmesh/client"
 )
 
@@ -17,6 +22,7 @@ const (
 	installsMax   = 10 * time.Second        // between two looks, at last
 	installsTasks = 32                      // of the suite, at most
 	installsBytes = 4 << 10                 // of what one prints: what is said of an installation comes first
+	installsNamed = 3                       // of the machines that say the same
 )
 
 // installTeller passes on what the machines of a suite say of what they install for it.
@@ -63,6 +69,8 @@ func (t *installTeller) look(ctx context.Context) {
 		return
 	}
 	installing, begun := false, false
+	var news []string
+	on := map[string][]labmesh.WorkerID{}
 	for _, task := range list.Tasks {
 		if task.Status == labmesh.Pending || task.Status == labmesh.Assigned {
 			continue
@@ -76,13 +84,35 @@ func (t *installTeller) look(ctx context.Context) {
 		for _, line := range lines {
 			if key := string(task.Worker) + line; !t.told[key] {
 				t.told[key] = true
-				t.note("labmesh: on %s: %s", printable(string(task.Worker)), printable(line))
+				if on[line] = append(on[line], labmesh.WorkerID(task.Worker)); len(on[line]) == 1 {
+					news = append(news, line)
+				}
 			}
 		}
+	}
+	for _, line := range news {
+		t.note("labmesh: on %s: %s", printable(t.machines(ctx, on[line])), printable(line))
 	}
 	if ctx.Err() == nil { // else it has not read all
 		t.installing, t.over = installing, begun && !installing
 	}
+}
+
+// machines names some of the machines of workers, and counts the others.
+func (t *installTeller) machines(ctx context.Context, ids []labmesh.WorkerID) string {
+	workers, _ := t.c.Workers(ctx) // without them ids will do
+	names := make([]string, len(ids))
+	for i, id := range ids {
+		names[i] = string(id)
+		if at := slices.IndexFunc(workers, func(w api.WorkerSummary) bool { return w.ID == id }); at >= 0 {
+			names[i] = cmp.Or(workers[at].Hostname, names[i])
+		}
+	}
+	slices.Sort(names)
+	if names = slices.Compact(names); len(names) > installsNamed+1 {
+		names = append(names[:installsNamed], english.Plural(len(names)-installsNamed, "other", ""))
+	}
+	return english.WordSeries(names, "and")
 }
 
 // installLines are the lines that a worker wrote before a task's program printed something.
