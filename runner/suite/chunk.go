@@ -281,9 +281,12 @@ func (c *chunk) outcome(ctx context.Context) labmesh.Outcome {
 // summary counts the bad verdicts in words.
 func (c *chunk) summary() string {
 	var words []string
-	for _, v := range []labmesh.TestVerdict{labmesh.TestFailed, labmesh.TestError, labmesh.TestCrashed, labmesh.TestTimeout} {
-		if n := c.counts[v]; n > 0 {
-			words = append(words, fmt.Sprintf("%d %s", n, v))
+	for _, bad := range []struct {
+		verdict labmesh.TestVerdict
+		what    string
+	}{{labmesh.TestFailed, "failed"}, {labmesh.TestError, "with errors"}, {labmesh.TestCrashed, "crashed"}, {labmesh.TestTimeout, "timed out"}} {
+		if n := c.counts[bad.verdict]; n > 0 {
+			words = append(words, fmt.Sprintf("%d %s", n, bad.what))
 		}
 	}
 	all := len(c.absent)
