@@ -171,7 +171,7 @@ func Parted(results []Result, faults []Fault) *Result {
 	}
 	for _, f := range faults {
 		first := f.Cases[0]
-		failed := !notBuilt(first.Last()) && (first.Verdict == labmesh.TestFailed || first.Verdict == labmesh.TestError)
+		failed := !notBuilt(first.Last()) && !strings.HasPrefix(f.Reason, "fixture '") && (first.Verdict == labmesh.TestFailed || first.Verdict == labmesh.TestError)
 		if failed && !slices.ContainsFunc(f.Cases, func(r *Result) bool { return !parted[outermost(r)] }) {
 			return first
 		}

@@ -218,6 +218,19 @@ func TestAPackageThatDoesNotBuildNeedsNoEarlierTest(t *testing.T) {
 	}
 }
 
+func TestAMissingFixtureNeedsNoEarlierTest(t *testing.T) {
+	t.Parallel()
+	ran := func(name string, task labmesh.TaskID, v labmesh.TestVerdict, message string) suite.Result {
+		run := suite.Run{TestCase: labmesh.TestCase{Framework: "pytest", Verdict: v, Message: message}, Source: suite.Source{Task: task}}
+		return suite.Result{Case: suite.Case{ID: "a.py::" + name, File: "a.py", Name: name}, Verdict: v, Runs: []suite.Run{run}}
+	}
+	for message, want := range map[string]bool{"E       fixture 'event_loop' not found": false, "E       AttributeError: module 'pytest' has no attribute 'user'": true} {
+		if got := parted([]suite.Result{ran("test_a", "1", labmesh.TestPassed, ""), ran("test_b", "2", labmesh.TestError, message)}) != nil; got != want {
+			t.Errorf("%s: %v", message, got)
+		}
+	}
+}
+
 func TestCrashesAtOnePlaceAreOneFault(t *testing.T) {
 	t.Parallel()
 	var results []suite.Result
