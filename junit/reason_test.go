@@ -16,6 +16,10 @@ func TestTheReasonIsTheLineThatSaysWhatWasWrong(t *testing.T) {
 		"thread 'a' (7) panicked at src/lib.rs:2:18:\nno sum\n  left: 1":                                 "src/lib.rs:2:18: no sum",
 		"pytest could not collect: exit code 4\nERROR: usage: x\npytest.main(): error: no\n  rootdir: .": "no",
 
+		"TypeError: fetch failed\n    at a.js:1:2 {\n  [cause]: Error: connect ECONNREFUSED ::1:80 {\n    errno: -111": "TypeError: fetch failed: connect ECONNREFUSED ::1:80",
+		"fetch failed\nTypeError: fetch failed\n\nCaused by: Caused by: SocketError: other side closed":                "fetch failed: SocketError: other side closed",
+		"fetch failed\nTypeError: fetch failed\n    at a.js:1:2":                                                       "fetch failed",
+
 		"f()\n" + strings.Repeat("-", 75) + "\nKeyError      Traceback (most recent call last)\nCell In[1], line 1\n----> 1 f()\n\nKeyError: 'a'\n": "KeyError: 'a'",
 
 		"E   AssertionError: \nE   Arrays are not equal\nE   more":                                                   "AssertionError: Arrays are not equal",
