@@ -68,6 +68,12 @@ func (s *shipping) alike(name string) (pattern string, n int) {
 	return pattern, n
 }
 
+// standsFor reports whether the line for a file has a pattern that brings another beside it.
+func (s *shipping) standsFor(name, other string) bool {
+	_, n := s.alike(name)
+	return n >= alikeLeast && path.Dir(name) == path.Dir(other) && path.Ext(name) == path.Ext(other)
+}
+
 // behindLink is the first link on the way to a path, if any, and where the path then leads in the root: "" for out of it.
 func (s *shipping) behindLink(name string) (link, target string) {
 	for at := path.Clean(name); filepath.IsLocal(at) && at != "."; at = path.Dir(at) {

@@ -63,7 +63,7 @@ func (r *testRun) noteLeftOut(named []detect.Use, built, sources []string) {
 	left, ship := r.p.Without(r.f.ship.leftOut), &r.f.ship
 	var said []string
 	say := func(why, name string) {
-		if within(name, said) {
+		if within(name, said) || slices.ContainsFunc(said, func(before string) bool { return ship.standsFor(before, name) }) {
 			return
 		}
 		said = append(said, name)

@@ -66,6 +66,19 @@ func TestWhatTestsWouldMissIsNamedBeforeTheyRun(t *testing.T) {
 	}
 }
 
+func TestFilesThatOnePatternBringsAreNamedOnce(t *testing.T) {
+	t.Parallel()
+	root := tree(t, map[string]string{
+		"test_a.py": `load("data/a.csv")`, "test_b.py": `load("data/b.csv")`, "test_c.py": `load("data/c.bin")`,
+		"data/a.csv": "", "data/b.csv": "", "data/c.csv": "", "data/c.bin": "",
+	})
+	r, notes := runOf(root, suiterun.Pytest, nil, "data/a.csv", "data/b.csv", "data/c.bin", "data/c.csv")
+	r.noteDifferences(nil, nil, r.p.Uses())
+	if got := notes.String(); strings.Count(got, "--include 'data/*.csv'") != 1 || !strings.Contains(got, "--include data/c.bin") {
+		t.Error(got)
+	}
+}
+
 func TestWhatALinkOrThePathOfPythonLeadsToIsNamedBeforeTestsRun(t *testing.T) {
 	t.Parallel()
 	root := tree(t, map[string]string{"test_a.py": `skipif(not exists("data/a.csv"))`, "cache/a.csv": "", "out/c.abi3.so": "", "pk/__init__.py": "", "gen/a.py": "", "src/a.py": ""})
