@@ -51,7 +51,7 @@ func (s *screen) show(p suiterun.Progress) {
 	if p.Stalled != "" && p.Stalled != s.stalled {
 		s.stalled = p.Stalled
 		s.wipe()
-		s.a.note("labmesh: %s has had no result for over a minute; it may still be built or imported, and with --timeout a test that hangs is ended", printable(p.Stalled))
+		s.a.note("labmesh: %s has had no result for over a minute: it is slow, it hangs, or it is still built or imported; --timeout ends a test that hangs", printable(p.Stalled))
 	}
 	switch {
 	case p.Final:
