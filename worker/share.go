@@ -20,7 +20,7 @@ func (a *Attempts) Divisible(task labmesh.TaskID, attempt int) (Divisible, error
 // Collected is the list of all tests of a suite, from an attempt here that runs a share of them: see [Collected]. It waits
 // until the attempt knows the list. One that does not run here is refused as NotFound, one that ends without a list as
 // Conflict, and where ctx ends before either, as Unavailable.
-func (a *Attempts) Collected(ctx context.Context, task labmesh.TaskID, attempt int) ([]byte, error) {
+func (a *Attempts) Collected(ctx context.Context, task labmesh.TaskID, attempt int) (list []byte, err error) {
 	_, c, err := a.asked(task, attempt)
 	if err != nil {
 		return nil, err
@@ -37,6 +37,11 @@ func (a *Attempts) Collected(ctx context.Context, task labmesh.TaskID, attempt i
 	if c.read == nil {
 		return nil, none
 	}
+	defer func() { // it is the runner's code, at work on the files of a task: that must not end the node
+		if recover() != nil {
+			list, err = nil, none // the task that collects in its place says why, without secrets
+		}
+	}()
 	return c.read()
 }
 
