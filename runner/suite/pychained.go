@@ -298,7 +298,7 @@ func (f *pyFunction) reads(name string) bool {
 func pyNames(line, name string) bool {
 	for {
 		before, after, has := strings.Cut(line, name)
-		if !has {
+		if !has || name == "" { // as of a def without one, in a string
 			return false
 		}
 		begins := name[0] == '.' || before == "" || isNoWord(rune(before[len(before)-1])) && !strings.HasSuffix(before, ".")

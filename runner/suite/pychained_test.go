@@ -1,8 +1,12 @@
 package suite
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/labmesh/labmesh/internal/must"
 )
 
 // steps is a file with two tests, whose lines are parted by "; ".
@@ -116,7 +120,14 @@ func TestNumberedTestsAreSteps(t *testing.T) {
 
 func FuzzAnyTextCanBeLookedAtForChains(f *testing.F) {
 	f.Add(steps("global a; a = 1; STATE[1] = 2; self.ids.append(1)", "use(b, self.c)"))
-	f.Fuzz(func(_ *testing.T, text string) { pyChained(text) })
+	f.Add("BAD = 'x\\\ndef (a):\\\n    return random()'\ndef test_a(): pass\n")
+	root := f.TempDir()
+	f.Fuzz(func(t *testing.T, text string) {
+		for _, name := range []string{"conftest.py", "test_a.py", "test_b.py"} {
+			must.Do(t, os.WriteFile(filepath.Join(root, name), []byte(text), 0o600))
+		}
+		chainedFiles(root, []collected{{File: "test_a.py", Name: "test_0"}, {File: "test_b.py"}})
+	})
 }
 
 func pyChained(text string) bool { return readPython(text, nil).chained(text) }
