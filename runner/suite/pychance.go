@@ -14,7 +14,7 @@ import (
 var (
 	pyChance = regexp.MustCompile(`shuffle\(|\b(list|tuple|enumerate)\((frozen)?set\(|\blist\(\{[^:]*\}\)|params=((frozen)?set\(|\{)| in set\(`)
 	pyFirst  = regexp.MustCompile(`[a-zA-Z_]0(-|$)`) // among the parameters of an id
-	pyDraws  = regexp.MustCompile(`(\b|_)u?rand|Rand|rng|choices?\(|uuid|secrets\.|Faker|faker?\.|time\w*\(\)|now\(|perf_counter|monotonic|getpid|\b(hash|id)\(|_port\(|getsockname`)
+	pyDraws  = regexp.MustCompile(`(\b|_)u?rand|time\w*\(\)|\b(hash|id)\(`)
 )
 
 // numberedFiles are those with tests that seem numbered.
@@ -30,9 +30,25 @@ func numberedFiles(list []collected) map[string]bool {
 
 func pyShuffles(text string) bool { return strings.Contains(text, "shuffle(") }
 
-// draws reports whether the file seems to ask for a number that each interpreter has anew, while its tests are collected.
+// pyByChance reports whether a line shuffles a list, or makes one of a set.
+func pyByChance(line string) bool {
+	return containsAny(line, "shuffle(", "set(", "list({", "params={") && pyChance.MatchString(line) && !strings.Contains(line, "sorted(")
+}
+
+// pyDrawsIn reports whether a line seems to ask for a number that each interpreter has anew.
+func pyDrawsIn(line string) bool {
+	return containsAny(line, "Rand", "rng", "choice(", "choices(", "uuid", "secrets.", "Faker", "fake.", "faker.", "now(", "perf_counter", "monotonic", "getpid", "_port(", "getsockname") ||
+		containsAny(line, "rand", "time", "hash(", "id(") && pyDraws.MatchString(line)
+}
+
+// containsAny is many times faster than a pattern with alternatives. All interpreters but one wait until the files of a suite have been read.
+func containsAny(line string, signs ...string) bool {
+	return slices.ContainsFunc(signs, func(sign string) bool { return strings.Contains(line, sign) })
+}
+
+// draws reports whether the file seems to ask for such a number while its tests are collected.
 func (p *pyFile) draws() bool {
-	return p.collects(p, func(line string) bool { return !pyImports(line) && pyDraws.MatchString(line) })
+	return p.collects(p, func(line string) bool { return !pyImports(line) && pyDrawsIn(line) })
 }
 
 // collects reports whether one of the lines that seem to run while the tests of a file are collected is such.
@@ -70,8 +86,7 @@ func (m pyModules) byChance(name string, file *pyFile) bool {
 	for _, dotted := range pyImported(file, " ,()") {
 		others = append(others, strings.ReplaceAll(dotted, ".", "/")+".py")
 	}
-	own := func(line string) bool { return pyChance.MatchString(line) && !strings.Contains(line, "sorted(") }
-	return file.collects(file, own) || slices.ContainsFunc(others, func(other string) bool {
+	return file.collects(file, pyByChance) || slices.ContainsFunc(others, func(other string) bool {
 		if m.shuffling[other] == nil {
 			m.shuffling[other] = &pyFile{}
 			if text := pySource(m.root, other); pyShuffles(text) {

@@ -91,7 +91,7 @@ func (p *pyFile) clearsAfterTests(down *pyFunction) bool {
 // writes are the files and keys that a function writes, as its source names them.
 func (p *pyFile) writes(f *pyFunction) (paths []string) {
 	for _, line := range f.lines {
-		if !slices.ContainsFunc([]string{"open(", ".write_", "environ[", "cache.set("}, func(sign string) bool { return strings.Contains(line, sign) }) {
+		if !containsAny(line, "open(", ".write_", "environ[", "cache.set(") {
 			continue // the pattern takes long
 		}
 		if m := pyWrites.FindStringSubmatch(line); m != nil {
