@@ -34,6 +34,7 @@ type pyFunction struct {
 	signature string // its first line
 	lines     []string
 	sets      map[string]bool // see [pyFile.setsOnce]
+	assigned  map[string]bool // see [pyFunction.assigns]
 }
 
 // pyFile is what a Python file defines.
@@ -261,8 +262,17 @@ func (f *pyFunction) takes(name string) bool {
 	return slices.ContainsFunc(pyParam.FindAllStringSubmatch(f.signature, -1), func(m []string) bool { return m[1] == name && m[2] == "" })
 }
 
+// assigns reads the lines once: it is asked for each of them, and a generated test has thousands.
 func (f *pyFunction) assigns(name string) bool {
-	return slices.ContainsFunc(f.lines, func(line string) bool { return pyAssigns(line, name) })
+	if f.assigned == nil {
+		f.assigned = map[string]bool{}
+		for _, line := range f.lines {
+			for _, target := range pyTargets(line) {
+				f.assigned[target] = true
+			}
+		}
+	}
+	return f.assigned[name]
 }
 
 // restores reports whether a function keeps the value of a variable by another name, and sets it from there in the end.
@@ -276,13 +286,19 @@ func (f *pyFunction) restores(name string) bool {
 	return false
 }
 
-func pyAssigns(line, name string) bool {
+func pyAssigns(line, name string) bool { return slices.Contains(pyTargets(line), name) }
+
+// pyTargets are what a line assigns to.
+func pyTargets(line string) []string {
 	if rest, is := strings.CutPrefix(line, "class "); is {
 		class, _ := firstWord(rest)
-		return class == name
+		return []string{class}
 	}
 	targets, _, is := strings.Cut(line, "=")
-	return is && strings.Contains(targets, name) && !strings.Contains(targets, "(") && slices.Contains(strings.Split(strings.Trim(strings.ReplaceAll(targets, " ", ""), "+"), ","), name)
+	if !is || strings.Contains(targets, "(") {
+		return nil
+	}
+	return strings.Split(strings.Trim(strings.ReplaceAll(targets, " ", ""), "+"), ",")
 }
 
 // reads reports whether a function names a variable before it has changed that, or made its own of that name.

@@ -3,6 +3,7 @@ package suite
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -128,6 +129,20 @@ func FuzzAnyTextCanBeLookedAtForChains(f *testing.F) {
 		}
 		chainedFiles(root, []collected{{File: "test_a.py", Name: "test_0"}, {File: "test_b.py"}})
 	})
+}
+
+// BenchmarkChainsOfAGeneratedFile takes as long for each line, however many there are.
+func BenchmarkChainsOfAGeneratedFile(b *testing.B) {
+	for _, lines := range []int{1000, 10_000} {
+		root := b.TempDir()
+		text := "TABLE = {}\ndef test_a():\n" + strings.Repeat("    TABLE[1] = 2\n", lines)
+		must.Do(b, os.WriteFile(filepath.Join(root, "test_a.py"), []byte(text), 0o600))
+		b.Run(strconv.Itoa(lines), func(b *testing.B) {
+			for b.Loop() {
+				chainedFiles(root, []collected{{File: "test_a.py", Name: "test_0"}})
+			}
+		})
+	}
 }
 
 func pyChained(text string) bool { return readPython(text, nil).chained(text) }
