@@ -37,7 +37,8 @@ func WeighErrors(lists []List) (stand []CollectError, excused map[labmesh.Worker
 	said := map[string]labmesh.WorkerID{}
 	for _, l := range lists {
 		for _, e := range l.Errors {
-			if slices.ContainsFunc(lists, func(other List) bool { return other.excuses(e, &l) }) {
+			minor := pythonWanted(e.Message) // what is wrong with the file, a worker with that version says
+			if slices.ContainsFunc(lists, func(other List) bool { return minor > 0 && other.Python() >= minor || other.excuses(e, &l) }) {
 				excused[l.By] = append(excused[l.By], e)
 			} else if by, known := said[e.File]; !known || by == l.By {
 				stand, said[e.File] = append(stand, e), l.By
@@ -50,12 +51,12 @@ func WeighErrors(lists []List) (stand []CollectError, excused map[labmesh.Worker
 // excuses reports whether a worker has collected what another could not for lack of something. Any other error may be a fault
 // that shows there alone. To skip a file is no better than to fail further down in it, unless the other lacks a module that this one has.
 func (l *List) excuses(e CollectError, of *List) bool {
-	if minor := pythonWanted(e.Message); minor > 0 && l.Python() >= minor {
-		return true // what is wrong with the file, that worker says
+	if l.Fails(e.File) { // first: it is often so of all files on all workers, and the patterns take long
+		return false
 	}
 	lacks := lack.MatchString(e.Message) || e.Unbuilt() && goLack.MatchString(e.Message) ||
 		beyond(l.Devices, of.Devices) && noDevice.MatchString(junit.Reason(e.Message)) || l.hasProgram(e, of)
-	if !lacks || l.Fails(e.File) {
+	if !lacks {
 		return false
 	}
 	if m := noModule.FindStringSubmatch(e.Message); m != nil && len(of.Has) > 0 && len(l.Has) > 0 {

@@ -2,9 +2,11 @@ package suite_test
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/suite"
 )
 
@@ -105,5 +107,20 @@ func TestAWorkerThatHasNotComeToAnErrorExcusesNothing(t *testing.T) {
 		if stand, _ := suite.WeighErrors(lists); (len(stand) > 0) != c.stands {
 			t.Errorf("%s: %v stand", name, stand)
 		}
+	}
+}
+
+// BenchmarkWeighErrors is a large project on eight workers, none of which has what it imports.
+func BenchmarkWeighErrors(b *testing.B) {
+	lists := make([]suite.List, 8)
+	stack := strings.Repeat("/usr/lib/python3.12/importlib/__init__.py:90: in import_module\n", 8)
+	for i := range lists {
+		lists[i] = suite.List{By: labmesh.WorkerID(strconv.Itoa(i)), Has: []string{"python 3.12"}}
+		for file := range 600 {
+			lists[i].Errors = append(lists[i].Errors, suite.CollectError{File: "tests/test_" + strconv.Itoa(file) + ".py", Message: stack + "E   ModuleNotFoundError: No module named 'numpy'"})
+		}
+	}
+	for b.Loop() {
+		suite.WeighErrors(lists)
 	}
 }
