@@ -38,7 +38,7 @@ var (
 	tapSays    = regexp.MustCompile(`\A---\n((?: +\w+:.*\n(?: +.*\n)*?)+?) +(?:at:|stack:|\.\.\.)`)
 	tapPlace   = regexp.MustCompile(`\nat:\n  fileName: (.+)\n  lineNumber: (\d+)`)
 	inNotebook = regexp.MustCompile(`\n-{20,}\n(\w+) +Traceback \(most recent call last\)\n`)
-	fetchSays  = regexp.MustCompile(`\A(.*\bfetch failed)\n(?:.*\n)*? *(?:\[cause\]: |(?:Caused by: )+)(?:Error: )?(.+)`)
+	fetchSays  = regexp.MustCompile(`fetch failed\n(?:.*\n)*? *(?:\[cause\]: |(?:Caused by: )+)(?:Error: )?(.+)`)
 	goesOn     = regexp.MustCompile(`\n\n|\nin .*:\n$`) // to another failure of the test
 	traceback  = "Traceback (most recent call last):\n"
 	takenDown  = "\nin teardown: "
@@ -235,8 +235,8 @@ func ofOthers(text string) string {
 	if said := juliaSays.FindStringSubmatch("\n" + text); said != nil {
 		return joined(path.Base(said[1])+":", inLine(said[2])) // the whole path is that of a copy
 	}
-	if said := fetchSays.FindStringSubmatch(text); said != nil { // Node says the same of all that can go wrong
-		return joined(said[1]+":", strings.TrimSuffix(said[2], " {"))
+	if said := fetchSays.FindStringSubmatch(text); said != nil && strings.HasSuffix(firstLine(text), "fetch failed") { // Node says that of all that can go wrong
+		return joined(firstLine(text)+":", strings.TrimSuffix(said[1], " {"))
 	}
 	if said := tapSays.FindStringSubmatch(text); said != nil {
 		return inLine(said[1])
