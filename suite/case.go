@@ -187,6 +187,7 @@ type Run struct {
 
 	undone string // see [undone.of]
 	within []want // that its own reason does not tell: see [failedSubs.wants] and [machine.unstarted]
+	wanted *wanted
 }
 
 // runOf is the run of which a record tells.

@@ -75,8 +75,17 @@ type want struct {
 	unknown string // a program; or options and marks, each before ", "
 }
 
+// wanted keeps that for a run with this message. It takes long to read, and each worker is weighed against each earlier run of a case.
+type wanted struct {
+	want
+	message string
+}
+
 // wantOf reads that from its reason. An error that led to another one does not count: the fault may be in the code that does without.
 func wantOf(r Run) want {
+	if r.wanted != nil && r.wanted.message == r.Message {
+		return r.wanted.want
+	}
 	switch starved := noMemory.FindStringSubmatch(r.Message); {
 	case !r.Verdict.Bad(), junit.SharedTearDown(r.Message) != "": // what tests share may check them all as it ends
 		return want{}

@@ -2,7 +2,9 @@ package suite_test
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -136,6 +138,39 @@ func TestAFileThatNeedsAProgramIsCollectedWhereThatIs(t *testing.T) {
 		poor.Cases, poor.Errors = nil, []suite.CollectError{{Message: message}}
 		if stand, _ := suite.WeighErrors([]suite.List{poor, listOf("w2", "dot,ffmpeg")}); len(stand) != stands {
 			t.Errorf("%q: %d stand, want %d", message, len(stand), stands)
+		}
+	}
+}
+
+// BenchmarkDataThatNobodyHas has each of eight machines try each of 200 cases.
+func BenchmarkDataThatNobodyHas(b *testing.B) {
+	var cases []suite.Case
+	for n := range 200 {
+		cases = append(cases, casesOf("t"+strconv.Itoa(n))...)
+	}
+	var workers []suite.Worker
+	for _, host := range strings.Split("abcdefgh", "") {
+		workers = append(workers, suite.Worker{ID: labmesh.WorkerID(host), Host: host, Slots: 1})
+	}
+	for b.Loop() {
+		q := suite.New(slices.Clone(cases), suite.Options{})
+		q.SetWorkers(workers)
+		for _, w := range workers {
+			q.Listed(suite.List{By: w.ID, Cases: cases})
+		}
+		for orders := q.Next(start); len(orders) > 0; orders = q.Next(start) {
+			for _, o := range orders {
+				src := suite.Source{Task: labmesh.TaskID(fmt.Sprint(o.Start.ID)), Worker: o.Start.Worker}
+				for n, c := range o.Start.Cases {
+					run := record(c.Name, labmesh.TestFailed)
+					run.Message = "E   FileNotFoundError: [Errno 2] No such file or directory: '/data/a.csv'"
+					q.Recorded(o.Start.ID, src, n, []labmesh.TestCase{run}, start)
+				}
+				q.Ended(o.Start.ID, src, suite.End{Started: true, Cause: labmesh.CauseExit}, start)
+			}
+		}
+		if last := q.Results()[0]; q.Counts().Failed != len(cases) || len(last.Left) != len(workers)-1 {
+			b.Fatalf("%+v, %d runs before the last", q.Counts(), len(last.Left))
 		}
 	}
 }

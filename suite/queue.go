@@ -238,6 +238,9 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 	if why := q.skips.undone.of(run); !it.Case.Chained && !it.Case.Whole && (q.opts.Together == "" || tc.Framework == "go") {
 		run.undone = why
 	}
+	if run.Verdict.Bad() {
+		run.wanted = &wanted{wantOf(run), run.Message}
+	}
 	run.within = append(q.skips.subs.wants(run), c.worker.unstarted(run, q.opts.Starts[run.File])...)
 	predicted, mine := c.left[it]
 	namesake := mine && q.lists.namesake(it, c.worker)
