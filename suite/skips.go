@@ -118,6 +118,16 @@ func (s *skips) passOn(it *item, r Run) bool {
 	return true
 }
 
+// Moving counts the cases that have failed for what other workers may have, and wait for those. First is one of them.
+func Moving(q *Queue) (n int, first Result) {
+	for _, it := range slices.Backward(q.verdicts.items) {
+		if it.Verdict == "" && len(it.Left) > 0 && it.Left[0].Verdict.Bad() {
+			n, first = n+1, it.Result
+		}
+	}
+	return n, first
+}
+
 // passBack has a retry that lacked something made again, on the worker that came to the test itself.
 func (s *skips) passBack(it *item, r Run) bool {
 	if !r.Verdict.Bad() || !movable(r) || r.Worker == it.Last().Worker {

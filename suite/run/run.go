@@ -176,6 +176,7 @@ func (r *runner) loop(ctx context.Context) error {
 	done := ctx.Done()
 	var leave <-chan time.Time
 	var fatal error
+	var moving moves
 	lender := &lender{Lender: suite.NewLender(r.queue), link: r.link, news: make(chan []suite.Waiter, 1)}
 	for {
 		r.obey()
@@ -199,6 +200,7 @@ func (r *runner) loop(ctx context.Context) error {
 		case <-tick.C:
 			r.fleet.refresh()
 			lender.refresh()
+			moving.look(r.queue, r.fleet, time.Now())
 			r.catchUp(true)
 		case waiters := <-lender.news:
 			for _, o := range lender.take(waiters) {

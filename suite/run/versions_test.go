@@ -192,6 +192,24 @@ func TestAFailureThatMayMoveIsNotShownUntilOthersHaveCollected(t *testing.T) {
 	}
 }
 
+func TestFailuresThatWaitLongForOtherMachinesAreExplainedOnce(t *testing.T) {
+	t.Parallel()
+	const id = "test_a.py::test_a"
+	for takes, want := range map[time.Duration]int{time.Second: 0, time.Minute: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newFake("w1", "w2")
+			m.also = map[labmesh.WorkerID]string{"w1": line(id, `,"has":["python 3.11"]`), "w2": line(id, `,"has":["python 3.11","torch"]`)}
+			m.machines = map[labmesh.WorkerID]fakeMachine{"w1": {lacks: map[string]string{id: "E   ModuleNotFoundError: No module named 'torch'"}}, "w2": {imports: time.Second}}
+			m.verdict = func(string, int) (labmesh.TestVerdict, time.Duration) { return labmesh.TestPassed, takes }
+			cfg, notes := config(m), ""
+			cfg.TestFiles, cfg.Note = 1, func(format string, args ...any) { notes += fmt.Sprintf(format+"\n", args...) }
+			if rep := within(t, m, cfg); !rep.OK() || strings.Count(notes, "1 test failed for what other machines may have") != want {
+				t.Errorf("%v: %+v\n%s", takes, rep.Counts, notes)
+			}
+		})
+	}
+}
+
 func TestAFailureThatMayMoveStopsNoSuiteUntilOthersHaveCollected(t *testing.T) {
 	t.Parallel()
 	const id = "test_a.py::test_a"
