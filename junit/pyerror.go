@@ -9,6 +9,9 @@ import (
 // explained begins what pytest adds below the message of an assert.
 var explained = regexp.MustCompile(`\n +assert `)
 
+// framed is the name of an error whose text begins with a rule.
+var framed = regexp.MustCompile(`\A(\s*\S+:)\s+[*=#~_-]{10,}\n`)
+
 // pythonError is the text of an exception in a line: its first, and where that does not say what was wrong, what stands below it.
 func pythonError(text string) string {
 	if reason := quoting(text); reason != "" {
@@ -17,6 +20,7 @@ func pythonError(text string) string {
 	if at := explained.FindStringIndex(text); at != nil {
 		text = text[:at[0]]
 	}
+	text = framed.ReplaceAllString(text, "$1\n")
 	line, rest, _ := strings.Cut(text, "\n")
 	if line = strings.TrimSpace(line); strings.HasSuffix(line, ":") && !strings.Contains(line, " ") { // only a place, or the name of an error
 		return joined(line, cmp.Or(differing(rest), firstLine(rest)))

@@ -20,6 +20,9 @@ func TestTheReasonIsTheLineThatSaysWhatWasWrong(t *testing.T) {
 		"fetch failed\nTypeError: fetch failed\n\nCaused by: Caused by: SocketError: other side closed":                "fetch failed: SocketError: other side closed",
 		"fetch failed\nTypeError: fetch failed\n    at a.js:1:2":                                                       "fetch failed",
 
+		"E   LookupError: \nE   ************\nE     Resource 'punkt' not found.\nE     Please download it":         "LookupError: Resource 'punkt' not found.",
+		"Traceback (most recent call last):\n  File \"a.py\", line 1\nOSError: ==========\nno licence\n==========": "OSError: no licence",
+
 		"f()\n" + strings.Repeat("-", 75) + "\nKeyError      Traceback (most recent call last)\nCell In[1], line 1\n----> 1 f()\n\nKeyError: 'a'\n": "KeyError: 'a'",
 
 		"E   AssertionError: \nE   Arrays are not equal\nE   more":                                                   "AssertionError: Arrays are not equal",
