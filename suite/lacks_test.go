@@ -149,7 +149,7 @@ func BenchmarkDataThatNobodyHas(b *testing.B) {
 		cases = append(cases, casesOf("t"+strconv.Itoa(n))...)
 	}
 	var workers []suite.Worker
-	for _, host := range strings.Split("abcdefgh", "") {
+	for host := range strings.SplitSeq("abcdefgh", "") {
 		workers = append(workers, suite.Worker{ID: labmesh.WorkerID(host), Host: host, Slots: 1})
 	}
 	for b.Loop() {
