@@ -125,10 +125,13 @@ class Plugin:
 
     def name_of(self, nodeid, file=None):
         """What pytest calls so, as everybody else knows it: by the path of its file from here."""
-        if self.root == "." or not nodeid:
+        nameless = file is not None and nodeid.startswith("::")  # pytest leaves out a file that was named, and is outside of its root
+        if self.root == "." and not nameless or not nodeid:
             return nodeid
         if file is not None and nodeid.startswith(file.nodeid):
             path = os.path.relpath(str(getattr(file, "path", None) or file.fspath), self.helpers.here)
+            if nameless and path.startswith("../"):  # it is installed, at another place on each worker
+                path = os.path.basename(path)
             self.files[file.nodeid] = path  # in pytest's words one outside of its root may be called like another
             return path + nodeid[len(file.nodeid):]
         at, colons, rest = nodeid.partition("::")
