@@ -4,7 +4,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -102,7 +101,7 @@ var (
 
 // killed reports whether a test seems to tell of a process that has got SIGKILL.
 func killed(message string) bool {
-	return slices.ContainsFunc([]string{"SIGKILL", "killed", "Killed", " -9", " 137"}, func(word string) bool { return strings.Contains(message, word) })
+	return containsAny(message, "SIGKILL", "killed", "Killed", " -9", " 137")
 }
 
 // What a failure ends in that came from lack of memory. suite/lacks.go reads them.
