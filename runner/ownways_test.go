@@ -137,19 +137,37 @@ def pytest_configure(config):
 	}
 }
 
-// TestInstalledModulesThatAreNamedAreInTheIdsOfTheirTests, though not in pytest's. Else an id would mean another test in each selection.
-func TestInstalledModulesThatAreNamedAreInTheIdsOfTheirTests(t *testing.T) {
+// TestWhatIsInstalledIsToldApartByItsName, though pytest calls it alike. Else an id would mean another test in each selection.
+func TestWhatIsInstalledIsToldApartByItsName(t *testing.T) {
 	t.Parallel()
 	needPytest(t)
 	installed := t.TempDir()
-	must.Do(t, os.WriteFile(filepath.Join(installed, "test_one.py"), []byte("def test_a(): pass\n"), 0o600))
-	must.Do(t, os.WriteFile(filepath.Join(installed, "test_two.py"), []byte("def test_a(): assert 0\n"), 0o600))
-	b := newBed(t)
-	a := b.attempt(t, map[string]string{"pytest.ini": ""}, suite.Config{Framework: suite.Pytest, Paths: ids("."), Args: ids("--pyargs test_one test_two"), Share: &suite.Share{Parts: 1}})
-	a.Task.Spec.Env = map[string]string{"MESH_TEST_NO_PATH": "1", "PYTHONPATH": installed}
-	got := b.run(t, a)
-	got.want(t, "test_one.py::test_a", labmesh.TestPassed, "")
-	got.want(t, "test_two.py::test_a", labmesh.TestFailed, "assert 0")
+	for name, source := range map[string]string{
+		"a/__init__.py": "", "a/test_x.py": "def test_a(): pass\n", "a/test_broken.py": "1 / 0\n",
+		"b/__init__.py": "", "b/test_x.py": "def test_a(): pass\n", "b/test_broken.py": "1 / 0\n",
+	} {
+		must.Do(t, os.MkdirAll(filepath.Join(installed, filepath.Dir(name)), 0o700))
+		must.Do(t, os.WriteFile(filepath.Join(installed, name), []byte(source), 0o600))
+	}
+	for named, want := range map[string]string{
+		"a b":                         "a/test_x.py::test_a b/test_x.py::test_a a/test_broken.py b/test_broken.py",
+		"a.test_x b.test_x":           "a/test_x.py::test_a b/test_x.py::test_a",
+		"a.test_broken b.test_broken": "a/test_broken.py b/test_broken.py",
+		"b":                           "test_x.py::test_a test_broken.py",
+		"b.test_x":                    "test_x.py::test_a",
+		"b.test_broken":               "test_broken.py",
+	} {
+		b := newBed(t)
+		a := b.attempt(t, map[string]string{"pytest.ini": ""}, suite.Config{Framework: suite.Pytest, Paths: ids("."), Args: ids("--pyargs " + named), Collect: true})
+		a.Task.Spec.Env = map[string]string{"MESH_TEST_NO_PATH": "1", "PYTHONPATH": installed}
+		var got []string
+		for _, line := range b.run(t, a).collected {
+			got = append(got, line.ID)
+		}
+		if !slices.Equal(got, ids(want)) {
+			t.Errorf("%s: %q, want %s", named, got, want)
+		}
+	}
 }
 
 // TestPathsAmongTheArgumentsRunAlone where none was typed before them. Else tests would run that were not meant, or twice.

@@ -26,6 +26,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 from labmesh_capture import CAPTURE_MAX, bound_capture, name_capture
 from labmesh_exit import leave, note_threads
+from labmesh_names import Names, only, places_of
 from labmesh_order import Order, tear_down
 from labmesh_progress import gather_dots
 from labmesh_reports import final, judge, properties, reason, sections, subtest
@@ -67,7 +68,7 @@ class Plugin:
         self.claims = make_claims(plan, self.events, self.id_of)
         self.warned = set()
         self.order = Order(self.claims, watch)
-        self.root, self.files = ".", {}  # from where pytest names what it collects, as seen from here, and files by these names
+        self.naming = Names(helpers.here)
         self.needs, self.aside = None, False  # what tests depend on, and whether that runs
         self.unmet = ""  # the last of those that failed; suite/skips.go reads it
         self.successor, self.predecessor = {}, {}  # of each test, among all that were collected
@@ -85,10 +86,9 @@ class Plugin:
 
     def pytest_configure(self, config):
         self.config = config
-        root = str(getattr(config, "rootpath", None) or config.rootdir)
-        self.root = os.path.relpath(root, self.helpers.here)
+        root = self.naming.root = os.path.relpath(str(getattr(config, "rootpath", None) or config.rootdir), self.helpers.here)
         deselect = config.option.deselect or []  # they begin at the root of the bundle, and pytest's own ids at its rootdir
-        deselect += [name[len(self.root) + 1:] for name in deselect if name.startswith(self.root + "/")]
+        deselect += [name[len(root) + 1:] for name in deselect if name.startswith(root + "/")]
         if self.plan.get("collect"):
             config.option.no_summary = True
 
@@ -123,23 +123,9 @@ class Plugin:
     def id_of(self, item):
         return self.names.get(id(item)) or self.ids.get(item.nodeid, item.nodeid)
 
-    def name_of(self, nodeid, file=None):
-        """What pytest calls so, as everybody else knows it: by the path of its file from here."""
-        nameless = file is not None and nodeid.startswith("::")  # pytest leaves out a file that was named, and is outside of its root
-        if self.root == "." and not nameless or not nodeid:
-            return nodeid
-        if file is not None and nodeid.startswith(file.nodeid):
-            path = os.path.relpath(str(getattr(file, "path", None) or file.fspath), self.helpers.here)
-            if nameless and path.startswith("../"):  # it is installed, at another place on each worker
-                path = os.path.basename(path)
-            self.files[file.nodeid] = path  # in pytest's words one outside of its root may be called like another
-            return path + nodeid[len(file.nodeid):]
-        at, colons, rest = nodeid.partition("::")
-        return (self.files.get(at) or os.path.normpath(os.path.join(self.root, at))) + colons + rest
-
     def pytest_collectstart(self, collector):
         if isinstance(collector, self.pytest.File):
-            self.events.write("importing", id=self.name_of(collector.nodeid, collector))
+            self.events.write("importing", id=self.naming.of(collector.nodeid, collector))
 
     def pytest_warning_recorded(self, warning_message):
         path = str(warning_message.filename).replace(self.helpers.here + os.sep, "")
@@ -150,9 +136,9 @@ class Plugin:
 
     def pytest_collectreport(self, report):
         if report.failed:
-            self.events.write("error", id=self.name_of(report.nodeid), text=self.helpers.clip(self.helpers.with_root(str(report.longrepr))))
+            self.events.write("error", id=self.naming.of(report.nodeid), text=self.helpers.clip(self.helpers.with_root(str(report.longrepr))))
         elif report.skipped:
-            name = self.name_of(report.nodeid) or "."
+            name = self.naming.of(report.nodeid) or "."
             self.skips[name] += 1
             if self.skips[name] > 1 and "::" not in name:  # suite/others.go knows such a name
                 name += "::(collector %d)" % self.skips[name]
@@ -214,7 +200,7 @@ class Plugin:
         name = self.at_hand(nodeid) and self.names.get(id(self.item)) or self.ids.get(nodeid)
         if name and not self.times[name]:
             return {"id": name}
-        name = name or self.helpers.short_id(self.name_of(nodeid))
+        name = name or self.helpers.short_id(self.naming.of(nodeid))
         return self.helpers.run_after(name, self.times[name])
 
     def pytest_runtest_protocol(self, item: "Item") -> "bool | None":
@@ -320,7 +306,8 @@ class Plugin:
         before = getattr(getattr(self.predecessor.get(self.item), "callspec", None), "indices", {})
         anew = varies and before.get(fixture.argname) != request.param_index  # also where the suite is not shared out
         if fixture.scope != "session":
-            return self.name_of(request.node.nodeid).replace("::()", ""), anew or request.node not in self.midway
+            node = request.node
+            return self.naming.of(node.nodeid, node.getparent(self.pytest.File)).replace("::()", ""), anew or node not in self.midway
         users = [item for item in self.order.all if fixture.argname in getattr(item, "fixturenames", ())]
         if self.item is None or 2 * len(users) > len(self.order.all) and not varies:
             return "", False
@@ -533,7 +520,7 @@ def hooks(pytest, plugin, typed, seat, needs, cover, machine):
         @pytest.hookimpl(hookwrapper=True)
         def pytest_make_collect_report(self, collector: "Collector") -> "Generator[None, Any, None]":
             if (yield).excinfo and isinstance(collector, pytest.File):
-                plugin.events.write("broke off", id=plugin.name_of(collector.nodeid, collector))
+                plugin.events.write("broke off", id=plugin.naming.of(collector.nodeid, collector))
 
         @pytest.hookimpl(hookwrapper=True)
         def pytest_collection_modifyitems(self, session, config):
@@ -584,23 +571,11 @@ def settle_names(items, plugin, File):
                 items[at]._initrequest()
         seen.add(id(item))
     for item in items:
-        name = plugin.name_of(item.nodeid, item.getparent(File))
+        name = plugin.naming.of(item.nodeid, item.getparent(File))
         for at, word in places:
             name = name.replace(at + "/", "" if word == "." else word + "/").replace(at, word)
         item._nodeid = only(item.nodeid, names)
         plugin.ids[item.nodeid] = plugin.helpers.short_id(only(name, ids))
-
-
-def places_of(plan: dict, here: str) -> "list[tuple[str, str]]":
-    """The directories that are others in each run, and what ids call them. Each comes before those that hold it."""
-    above = [(os.path.normpath(os.path.join(here, up)), up) for up in ("..", "../..", "../../..")]
-    return [(here, "."), (plan["temp"], "$TMPDIR")] + above
-
-
-def only(name, seen):
-    """The name, or for the second of that name name[2]."""
-    n = seen[name] = seen.get(name, 0) + 1
-    return name if n == 1 else only("%s[%d]" % (name, n), seen)
 
 
 def first_line(text: str) -> str:
