@@ -269,7 +269,7 @@ func (c *chunk) clashes(v verdict) bool {
 
 // blames is what a failure with this message may have lacked for another program; "" where there is no sign of that.
 func (t *turn) blames(message string, own *workDir) string {
-	lostServer := (t.common || t.single()) && serverGone.MatchString(message)
+	lostServer := serverGone.MatchString(message) && (t.common || t.single())
 	othersServer := t.servers.ofTests || t.servers.shared != 0 && t.single() // who started it may have given way just then
 	path := cmp.Or(t.paths.contested(&t.seat, t.began), changedUnder(message, t.began, append([]string{own.temp, own.attempts}, own.names...)))
 	if path != "" && t.crowded() {

@@ -85,6 +85,7 @@ func TestFailuresSayInManyWaysThatMemoryRanOut(t *testing.T) {
 		want    string
 	}{
 		{"E   MemoryError", now, memoryNote},
+		{"E   RuntimeError: std::bad_alloc", now, memoryNote},
 		{"E   numpy._core._exceptions._ArrayMemoryError: Unable to allocate 7.45 GiB for an array", now, memoryNote},
 		{"E   RuntimeError: DefaultCPUAllocator: can't allocate memory: you tried to allocate 8 bytes", now, memoryNote},
 		{"E   torch.OutOfMemoryError: CUDA out of memory. Tried to allocate 2.00 GiB", now, deviceMemoryNote},

@@ -112,7 +112,10 @@ const (
 
 // lacksMemory is the note for a failure, or "". Kills is what [oomKills] was when its program began.
 func lacksMemory(message string, kills int) string {
-	reason := junit.Reason(message)
+	var reason string
+	if containsAny(strings.ToLower(message), "memory", "bad_alloc") { // it takes long to find, and thousands may fail
+		reason = junit.Reason(message)
+	}
 	switch said := noMemory.MatchString(reason) && !notOfMachine.MatchString(reason); {
 	case said && ofDevice.MatchString(reason), noDeviceMemory.MatchString(message):
 		return deviceMemoryNote
