@@ -26,12 +26,23 @@ var smallNumber = regexp.MustCompile(`^[0-9]{1,4}(_[0-9]+)?$`)
 // alias is a case without what chance may have put into its name. For steady see [Signs.Steady].
 func alias(c *Case, steady bool) string {
 	steady = steady && !unsteady(c.ID)
-	return c.File + "::" + chanceOrWord.ReplaceAllStringFunc(c.Name+"["+c.Params+"]", func(found string) string {
+	return c.File + "::" + unordered(chanceOrWord.ReplaceAllStringFunc(c.Name+"["+c.Params+"]", func(found string) string {
 		if strings.Trim(found, "0123456789abcdef_") != "" || steady && smallNumber.MatchString(found) {
 			return found
 		}
 		return "#"
-	})
+	}))
+}
+
+// unordered sorts the words of a name from its first brace on. A set of objects, or a map of Rust or C++, has another order in each process.
+func unordered(name string) string {
+	head, rest, some := strings.Cut(name, "{")
+	if !some {
+		return name
+	}
+	words := strings.FieldsFunc(rest, func(r rune) bool { return strings.ContainsRune("{}[], ", r) })
+	slices.Sort(words)
+	return head + "{" + strings.Join(words, " ")
 }
 
 // lists merges what workers have collected into a queue.

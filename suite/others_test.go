@@ -2,6 +2,7 @@ package suite_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -129,11 +130,13 @@ func TestACaseThatLacksMemoryGoesWhereThereIsMore(t *testing.T) {
 	}
 }
 
+// TestNamesThatDifferByASmallNumberAreTwoTests, and so are those that differ by a word. Those with another order in a set are one.
 func TestNamesThatDifferByASmallNumberAreTwoTests(t *testing.T) {
 	t.Parallel()
 	for params, two := range map[[2]string]bool{
 		{"gcc-12", "gcc-13"}: true, {"80", "90"}: true, {"RTX 3090", "RTX 4090"}: true, {"cuda:0", "cuda:1"}: true,
 		{"1-43817", "1-39201"}: false, {"1-9f3c2a", "1-77e0b1"}: false, {"2027-01-01 12:00:01", "2027-01-01 12:00:02"}: false,
+		{"x-{<class 'int'>, None}", "x-{None, <class 'int'>}"}: false, {"{'cpu', 'cuda'}", "{'cpu', 'rocm'}"}: true, {"cpu-cuda-{}", "cuda-cpu-{}"}: true,
 	} {
 		for _, steady := range []bool{false, true} {
 			var lists []suite.List
@@ -147,7 +150,8 @@ func TestNamesThatDifferByASmallNumberAreTwoTests(t *testing.T) {
 			q.Listed(lists[1])
 			q.Recorded(first.ID, src, 0, []labmesh.TestCase{{File: "f.py", Name: "t", Params: params[1], Verdict: labmesh.TestPassed}}, start)
 			q.Ended(first.ID, src, suite.End{Started: true, OK: true}, start)
-			if n := q.Counts(); (n.Total == 2) != (two && steady) || n.Passed != 1 || n.NotRun != n.Total-1 {
+			byWords := !strings.ContainsAny(params[0], "0123456789")
+			if n := q.Counts(); (n.Total == 2) != (two && (steady || byWords)) || n.Passed != 1 || n.NotRun != n.Total-1 {
 				t.Errorf("%q, steady %v: %+v", params, steady, n)
 			}
 		}
