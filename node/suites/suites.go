@@ -15,6 +15,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/dustin/go-humanize/english"
@@ -145,10 +146,14 @@ func outcome(ctx context.Context, rep *run.Report, err error) labmesh.Outcome {
 	case rep.LowCoverage != "":
 		o.Error = "coverage: " + rep.LowCoverage
 	default:
-		o.Error = fmt.Sprintf("%d of %d tests failed", rep.Counts.Bad, rep.Counts.Total)
-		if n := len(rep.Errors); n > 0 {
-			o.Error += ", " + english.Plural(n, "file", "") + " could not be collected"
+		var wrong []string
+		if rep.Counts.Bad > 0 || len(rep.Errors) == 0 {
+			wrong = append(wrong, fmt.Sprintf("%d of %d tests failed", rep.Counts.Bad, rep.Counts.Total))
 		}
+		if n := len(rep.Errors); n > 0 {
+			wrong = append(wrong, english.Plural(n, "file", "")+" could not be collected")
+		}
+		o.Error = strings.Join(wrong, ", ")
 		if rep.Stopped != "" {
 			o.Error += "; " + rep.Stopped
 		}

@@ -24,7 +24,8 @@ func TestHowTheTaskOfASuiteEnds(t *testing.T) {
 	}{
 		"all passed":       {rep: run.Report{Counts: suite.Counts{Total: 2, Passed: 2}}, want: labmesh.Outcome{OK: true}},
 		"one failed":       {rep: run.Report{Counts: suite.Counts{Total: 2, Passed: 1, Failed: 1, Bad: 1}}, want: labmesh.Outcome{Cause: labmesh.CauseTests, Error: "1 of 2 tests failed"}},
-		"not collected":    {rep: run.Report{Counts: suite.Counts{Total: 1, Passed: 1}, Errors: make([]suite.CollectError, 2)}, want: labmesh.Outcome{Cause: labmesh.CauseTests, Error: "0 of 1 tests failed, 2 files could not be collected"}},
+		"not collected":    {rep: run.Report{Counts: suite.Counts{Total: 1, Passed: 1}, Errors: make([]suite.CollectError, 2)}, want: labmesh.Outcome{Cause: labmesh.CauseTests, Error: "2 files could not be collected"}},
+		"both":             {rep: run.Report{Counts: suite.Counts{Total: 1, Failed: 1, Bad: 1}, Errors: make([]suite.CollectError, 1)}, want: labmesh.Outcome{Cause: labmesh.CauseTests, Error: "1 of 1 tests failed, 1 file could not be collected"}},
 		"no tests":         {want: labmesh.Outcome{Cause: labmesh.CauseTests, Error: "no tests were found: check the paths and the selection"}},
 		"files skipped":    {rep: run.Report{Framework: run.Pytest, Results: []suite.Result{{Case: suite.Case{Skipped: "no device"}}}, Counts: suite.Counts{Total: 1, Skipped: 1}}, want: labmesh.Outcome{Cause: labmesh.CauseTests, Error: "no tests ran: each file skipped itself"}},
 		"no mesh":          {err: errors.New("no leader"), want: labmesh.Outcome{Cause: labmesh.CauseTests, Error: "no leader"}},
