@@ -22,6 +22,8 @@ type Task struct {
 	Started  Time           `json:"started"` // when the newest attempt started
 	Ended    Time           `json:"ended"`
 
+	Repository string `json:"repository,omitempty"` // that label of a suite and its tasks, whose names are only paths
+
 	// Lists of tasks have these too, as far as they are short.
 	Cause   Text              `json:"cause,omitempty"`
 	Error   Text              `json:"error,omitempty"`

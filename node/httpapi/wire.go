@@ -11,11 +11,15 @@ import (
 )
 
 func taskRow(t *labmesh.Task) api.Task {
-	return api.Task{
+	row := api.Task{
 		ID: t.ID, Kind: t.Spec.Kind, Name: api.Text(t.Spec.Name), Status: t.Phase, Priority: t.Spec.Priority,
 		Worker: api.Text(t.Worker), Attempts: t.Attempt,
 		Created: api.Time{Time: t.Created}, Started: api.Time{Time: t.Started}, Ended: api.Time{Time: t.Ended},
 	}
+	if t.Spec.Kind == labmesh.Suite || t.OfSuite() {
+		row.Repository = t.Spec.Labels["repository"]
+	}
+	return row
 }
 
 func taskRows(tasks []labmesh.Task) []api.Task {
