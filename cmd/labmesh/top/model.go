@@ -86,7 +86,7 @@ func (m *model) matches(words ...string) bool {
 func (m *model) shownTasks() []*api.EventTask {
 	list := m.mesh.ordered(func(t *api.EventTask) bool {
 		return (m.view == viewTasks || !t.Status.Final() || m.failed(t)) &&
-			m.matches(string(t.Name), t.Does, string(t.ID), string(t.Status), string(t.Kind), string(t.Worker), m.mesh.host(t.Worker))
+			m.matches(string(t.Name), t.Repository, t.Does, string(t.ID), string(t.Status), string(t.Kind), string(t.Worker), m.mesh.host(t.Worker))
 	})
 	if m.view == viewNow { // what needs somebody comes first
 		slices.SortStableFunc(list, func(a, b *api.EventTask) int { return cmp.Compare(rank(b.Status)/2, rank(a.Status)/2) })

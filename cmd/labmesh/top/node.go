@@ -3,7 +3,6 @@ package top
 import (
 	"context"
 	"io"
-	"slices"
 	"sync"
 	"time"
 
@@ -35,28 +34,11 @@ func ask(ctx context.Context, c *client.Client, tasks bool) (n news, err error) 
 		for _, t := range list.Tasks {
 			if !seen[t.ID] {
 				seen[t.ID] = true
-				n.tasks = append(n.tasks, api.EventTask{Task: t})
+				n.tasks = append(n.tasks, api.EventTask{Task: t, Error: t.Error, Cause: t.Cause})
 			}
 		}
 	}
-	causes(ctx, c, n.tasks)
 	return n, nil
-}
-
-// causes asks why the newest failures were ones: lists do not say.
-func causes(ctx context.Context, c *client.Client, tasks []api.EventTask) {
-	var failed []*api.EventTask
-	for i := range tasks {
-		if t := &tasks[i]; t.Status == labmesh.Failed && time.Since(t.Ended.Time) < recent {
-			failed = append(failed, t)
-		}
-	}
-	slices.SortFunc(failed, func(a, b *api.EventTask) int { return b.Ended.Compare(a.Ended.Time) })
-	for _, t := range failed[:min(len(failed), causesMax)] {
-		if detail, err := c.Task(ctx, t.ID); err == nil {
-			t.Error, t.Cause = detail.Error, detail.Cause
-		}
-	}
 }
 
 // follow tells of what happens until ctx ends, over as many lives of the node as that takes.

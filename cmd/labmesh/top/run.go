@@ -28,7 +28,6 @@ const (
 
 	pendingMax = 200 // that are asked for at the start
 	endedMax   = 200
-	causesMax  = 5        // failures that are asked for their reason
 	logBytes   = 16 << 10 // of the end of each stream
 )
 

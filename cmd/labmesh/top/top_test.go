@@ -213,3 +213,14 @@ func TestASuiteSpeaksForItsParts(t *testing.T) {
 		t.Errorf("all tasks: %v", m.ids())
 	}
 }
+
+func TestASuiteIsCalledByItsRepository(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[api.Text]string{
+		".": "apples", "./...": "apples", "., chunk 2": "apples, chunk 2", "tests": "apples: tests", "./core, chunk 2": "apples: ./core, chunk 2",
+	} {
+		if got := nameOf(&api.EventTask{Task: api.Task{Name: name, Repository: "apples"}}); got != want {
+			t.Errorf("%s is called %q, want %q", name, got, want)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package top
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
@@ -256,7 +257,18 @@ func (m *model) foot(width int) string {
 	return ansi.Truncate(keys+"  q quit", width, "…")
 }
 
+// wholeProject begins the name of a suite of all tests, and of its tasks.
+var wholeProject = regexp.MustCompile(`^\.(/(\.\.\.)?)?(, |$)`)
+
+// nameOf is what people call a task. A suite is named by its paths, which tell little without the repository.
 func nameOf(t *api.EventTask) string {
+	switch name := string(t.Name); {
+	case t.Repository == "":
+	case wholeProject.MatchString(name):
+		return t.Repository + strings.TrimLeft(name, "./")
+	default:
+		return t.Repository + ": " + name
+	}
 	return cmp.Or(string(t.Name), t.Does, string(t.ID))
 }
 
