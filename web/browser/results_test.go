@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -96,6 +97,10 @@ func TestAFailedSuiteIsListedOnce(t *testing.T) {
 	const listed = `[...document.querySelectorAll("li:has(.cause)")].map((li) => li.querySelector("a").innerText + ": " + li.querySelector(".cause").innerText).sort().join("; ")`
 	if got := eval[string](p, listed); got != "apples: 1 of 1 tests failed; pears: 1 of 2 tests failed" {
 		t.Error(got)
+	}
+	const legend = `[...document.querySelectorAll(".legend > span")].map((s) => s.innerText.replace(/ \d+$/, "")).sort().join(" ")`
+	if got := eval[string](p, legend); !strings.HasPrefix(got, "apples pears ✗") {
+		t.Errorf("the colours stand for %q, want one for each suite", got)
 	}
 	p.do(chromedp.Click("li:has(.cause) a"))
 	p.says("its tests")

@@ -1,4 +1,5 @@
 // Which attempt ran in which slot of which machine, and when: the rows of the task stream. It draws nothing.
+import { nameOf } from "./task.js";
 
 /**
  * @typedef {{task: string, attempt: number, worker: string, name: string, group: string, status: string, from: number, to: number, lanes: number}} Run
@@ -11,10 +12,10 @@ const slotsMax = 128; // of a machine
 const slack = 250; // ms by which one may begin before the word comes that the one before has ended
 
 /**
- * What tasks of a kind have in common in their names: that without the numbers at its end.
+ * What tasks of a kind have in common in their names: that without the numbers at its end, or without which part of a suite it is.
  * @param {string | null | undefined} name
  */
-export const groupOf = (name) => (name ?? "").replace(/[\s\-_.:=#/([]*\d[\d\s\-_.:#/()[\]]*$/, "") || "no name";
+export const groupOf = (name) => (name ?? "").replace(/, (collection|(opening|chunk) \d+)$|[\s\-_.:=#/([]*\d[\d\s\-_.:#/()[\]]*$/, "") || "no name";
 
 export class Lanes {
   constructor() {
@@ -72,10 +73,10 @@ export class Lanes {
     const t = e.task;
     if (!t) return false;
     if (e.type === "task_started") {
-      this.put({ task: t.task_id, attempt: t.attempts, worker: t.worker_id, name: t.name, status: "running", from: Date.parse(t.started) });
+      this.put({ task: t.task_id, attempt: t.attempts, worker: t.worker_id, name: nameOf(t), status: "running", from: Date.parse(t.started) });
     } else if (e.type === "attempt_ended" && e.attempt?.start_time) {
       const a = e.attempt;
-      this.put({ task: t.task_id, attempt: a.attempt, worker: a.worker_id, name: t.name, status: a.status, from: Date.parse(a.start_time), to: Date.parse(a.end_time) });
+      this.put({ task: t.task_id, attempt: a.attempt, worker: a.worker_id, name: nameOf(t), status: a.status, from: Date.parse(a.start_time), to: Date.parse(a.end_time) });
     } else {
       return false;
     }

@@ -14,12 +14,15 @@ export const specOf = (t) => Object.fromEntries(own.filter((f) => f === "config"
 /** The id of the suite that a task runs, or runs a part of. @param {Record<string, any>} t @returns {string | undefined} */
 export const suiteOf = (t) => (t.type === "suite" || t.type === "test" ? /^suite-([^-.]+)/.exec(t.task_id)?.[1] : undefined);
 
-/**
- * What people call a task. A suite is named by its paths, and "." or "./..." tells nothing without the repository.
- * @param {string | null | undefined} name
- * @param {string | null | undefined} repository
- */
-export const nameOf = (name, repository) => (repository ? name?.replace(/^\.(\/(\.\.\.)?)?(?=$|, )/, () => repository) : name);
+/** What people call a suite. It is named by its paths, which tell little without the repository. @param {{name?: string | null, repository?: string | null}} s */
+export function suiteName({ name, repository }) {
+  if (!repository) return name ?? "";
+  const rest = (name || ".").replace(/^\.(\/(\.\.\.)?)?(?=$|, )/, "");
+  return rest === name ? `${repository}: ${name}` : repository + rest;
+}
+
+/** What they call a task. @param {Record<string, any>} t of the API, an event or a report @returns {string} */
+export const nameOf = (t) => suiteName({ name: t.name, repository: t.task_id?.startsWith("suite-") ? (t.repository ?? t.labels?.repository) : null });
 
 /** The same task once more. A suite needs a new id, by which its tasks are called: see Spec.Again. @param {Record<string, any>} t @returns {Task} */
 export function onceMore(t) {

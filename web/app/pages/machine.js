@@ -6,6 +6,7 @@ import { bytes, count, duration } from "../lib/format.js";
 import { hardware, sample, samplesOf } from "../lib/fleet.js";
 import { meshNow, now, useData } from "../lib/live.js";
 import { href } from "../lib/route.js";
+import { nameOf } from "../lib/task.js";
 import { Act, Empty, Head, Loading, Meter, Note, Said, Section, State, Table, TaskLink, Time, Took, Trouble } from "../lib/ui.js";
 import { Hold, Slots } from "./machineparts.js";
 
@@ -76,7 +77,7 @@ function Devices({ m }) {
         <br /><span class="dim">${d.reason || levels[d.level] || d.level}${d.engines?.length ? `: ${d.engines.join(", ")}` : ""}</span>` },
       { name: "taken by", cell: (/** @type {any} */ d) => {
         const t = taker(d);
-        return t ? html`<${TaskLink} id=${t.task_id} name=${t.name} />` : html`<span class="dim">–</span>`;
+        return t ? html`<${TaskLink} id=${t.task_id} name=${nameOf(t)} />` : html`<span class="dim">–</span>`;
       } },
     ]} />`}
   <//>`;
@@ -116,7 +117,7 @@ function Tasks({ m }) {
   const tasks = [...(m.tasks ?? [])].reverse();
   return html`<${Section} title="Tasks that it holds, or held lately" aside=${tasks.length > 0 && html`${tasks.length > tasksMax ? `the newest ${tasksMax} · ` : ""}<a href=${href("tasks", [], { worker_id: m.worker_id })}>all of them</a>`}>
     ${!tasks.length ? html`<${Empty} title="It has run nothing lately" />` : html`<${Table} label="Tasks" rows=${tasks.slice(0, tasksMax)} id=${(/** @type {any} */ t) => t.task_id} columns=${[
-      { name: "task", wide: true, cell: (/** @type {any} */ t) => html`<${TaskLink} id=${t.task_id} name=${t.name} />` },
+      { name: "task", wide: true, cell: (/** @type {any} */ t) => html`<${TaskLink} id=${t.task_id} name=${nameOf(t)} />` },
       { name: "state", cell: (/** @type {any} */ t) => html`<${State} of=${t.status} />` },
       { name: "began", cell: (/** @type {any} */ t) => html`<${Time} at=${t.started} />` },
       { name: "took", num: true, cell: (/** @type {any} */ t) => html`<${Took} from=${t.started} to=${t.ended} />` },

@@ -97,9 +97,8 @@ async function failures(signal) {
   const suites = new Set(tasks.filter((/** @type {any} */ t) => t.type === "suite").map((/** @type {any} */ t) => t.task_id));
   for (const t of tasks) {
     if (Date.parse(t.ended) < since.getTime() || (t.type === "test" && t.cause === "exit" && suites.has(`suite-${suiteOf(t)}`))) continue;
-    const repository = t.labels?.repository;
-    const kind = t.cause === "tests" ? `${repository}\n${t.name}` : `${t.cause} ${(t.error ?? "").replace(/[0-9a-f]{8,}|\d+/g, "#")} ${t.error?.match(/exit code \d+/) ?? ""}`;
-    kinds.set(kind, { ...t, repository, last: t.ended, machines: 1, tasks: (kinds.get(kind)?.tasks ?? 0) + 1 });
+    const kind = t.cause === "tests" ? `${t.repository}\n${t.name}` : `${t.cause} ${(t.error ?? "").replace(/[0-9a-f]{8,}|\d+/g, "#")} ${t.error?.match(/exit code \d+/) ?? ""}`;
+    kinds.set(kind, { ...t, last: t.ended, machines: 1, tasks: (kinds.get(kind)?.tasks ?? 0) + 1 });
   }
   return [...kinds.values()].sort((a, b) => b.tasks - a.tasks);
 }
@@ -110,7 +109,7 @@ function Failed() {
     ${error ? html`<${Trouble} error=${error} retry=${reload} />` : !data ? html`<${Loading} />` : !data.length ? html`<p class="dim">Nothing.</p>` : html`
       <ul class="plain">${data.slice(0, causesMax).map((f) => html`<li key=${f.task_id}>
         <b class="bad"><span aria-hidden="true">✗</span> ${count(f.tasks)} ×</b> <span class="cause">${firstLine(f.error) || f.cause || "its page says why"}</span><br />
-        <span class="dim">${f.tasks > 1 ? "last " : ""}<${TaskLink} id=${f.task_id} name=${nameOf(f.name, f.repository)} /> <${Time} at=${f.last} />${f.machines > 1 ? ` · on ${f.machines} machines` : ""}</span>
+        <span class="dim">${f.tasks > 1 ? "last " : ""}<${TaskLink} id=${f.task_id} name=${nameOf(f)} /> <${Time} at=${f.last} />${f.machines > 1 ? ` · on ${f.machines} machines` : ""}</span>
       </li>`)}</ul>
       ${data.length > causesMax && html`<p class="dim">And others: the ${causesMax} most frequent causes are shown.</p>`}`}
   <//>`;
@@ -143,7 +142,7 @@ function Waiting({ some }) {
   return html`<${Section} title="Why tasks wait" aside=${html`<a href=${href("tasks", [], { status: "pending" })}>all that wait</a>`}>
     ${error ? html`<${Trouble} error=${error} retry=${reload} />` : !data ? html`<${Loading} />` : !data.length ? html`<p class="dim">Nothing waits.</p>` : html`
       <ul class="plain">${data.map((t) => html`<li key=${t.task_id}>
-        <${TaskLink} id=${t.task_id} name=${t.name} />${t.tasks > 1 ? ` and ${count(t.tasks - 1)} with the same needs` : ""}: ${t.why}
+        <${TaskLink} id=${t.task_id} name=${nameOf(t)} />${t.tasks > 1 ? ` and ${count(t.tasks - 1)} with the same needs` : ""}: ${t.why}
       </li>`)}</ul>`}
   <//>`;
 }

@@ -9,6 +9,7 @@ import { draw, failed, layout, runAt, tones } from "../lib/lanesdraw.js";
 import { meshNow, now, useData, useEvents } from "../lib/live.js";
 import { choose, go, href, route } from "../lib/route.js";
 import { clock } from "../lib/settings.js";
+import { nameOf } from "../lib/task.js";
 import { Section, State, Table, TaskLink, Time, Took, Trouble } from "../lib/ui.js";
 
 /** @typedef {import("../lib/lanes.js").Run} Run */
@@ -27,7 +28,7 @@ async function load(since, signal) {
   if (!may("query")) {
     const { tasks } = await get("api/tasks", { newest: true, limit: 1000 }, signal);
     return tasks.filter((/** @type {any} */ t) => t.started && t.worker_id).map((/** @type {any} */ t) => ({
-      task: t.task_id, attempt: t.attempts, worker: t.worker_id, status: t.status, start: t.started, stop: t.ended, name: t.name,
+      task: t.task_id, attempt: t.attempts, worker: t.worker_id, status: t.status, start: t.started, stop: t.ended, name: t.name, repository: t.repository,
     }));
   }
   return report("attempts", { after: new Date(since).toISOString().slice(0, 19), limit: runsMax }, signal);
@@ -40,7 +41,7 @@ export function TaskStream({ machines }) {
   const changed = useRef(true);
   const first = useData((signal) => load(meshNow() - minutes * 60_000, signal), [minutes]);
   useMemo(() => { // before what is below is drawn from it
-    for (const r of first.data ?? []) lanes.put({ ...r, from: Date.parse(r.start), to: r.stop ? Date.parse(r.stop) : undefined });
+    for (const r of first.data ?? []) lanes.put({ ...r, name: nameOf({ ...r, task_id: r.task }), from: Date.parse(r.start), to: r.stop ? Date.parse(r.stop) : undefined });
     changed.current = true;
   }, [first.data]);
   useEvents((events) => {

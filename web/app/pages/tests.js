@@ -4,9 +4,10 @@ import { report } from "../lib/api.js";
 import { count, counted } from "../lib/format.js";
 import { useData } from "../lib/live.js";
 import { href, route } from "../lib/route.js";
+import { suiteName } from "../lib/task.js";
 import { Choice, Empty, Filter, Head, Loading, Pages, Section, State, Table, Time, Trouble, WorkerLink } from "../lib/ui.js";
 import Case from "./tests/case.js";
-import { aboutTests, CaseLink, Commit, LogLink, runName, seconds } from "./tests/parts.js";
+import { aboutTests, CaseLink, Commit, LogLink, seconds } from "./tests/parts.js";
 import Run from "./tests/run.js";
 
 const size = 50; // rows of a page
@@ -52,7 +53,7 @@ function ending(r) {
 
 /** @type {import("../lib/ui.js").Column<any>[]} */
 const runColumns = [
-  { name: "suite", cell: (r) => runName(r) || r.run },
+  { name: "suite", cell: (r) => suiteName(r) || r.run },
   { name: "ended", cell: (r) => html`<${Time} at=${r.ended} />` },
   { name: "result", cell: (r) => html`${ending(r)}${r.flaky > 0 && html` <${State} of="flaky">${count(r.flaky)} flaky<//>`}` },
   { name: "tests", num: true, cell: (r) => count(r.cases) },

@@ -83,7 +83,7 @@ export default function List() {
 
 /** @param {Record<string, string>} hosts */
 const columns = (hosts) => [
-  { name: "task", wide: true, cell: (/** @type {Task} */ t) => html`<${TaskLink} id=${t.task_id} name=${nameOf(t.name, t.labels?.repository)} /> ${Object.entries(t.labels ?? {}).map(([k, v]) => html`<a class="tag" href=${href("tasks", [], { label: `${k}=${v}` })}>${k}=${v}</a>`)}
+  { name: "task", wide: true, cell: (/** @type {Task} */ t) => html`<${TaskLink} id=${t.task_id} name=${nameOf(t)} /> ${Object.entries(t.labels ?? {}).map(([k, v]) => html`<a class="tag" href=${href("tasks", [], { label: `${k}=${v}` })}>${k}=${v}</a>`)}
     ${t.cause && t.status !== "completed" && html`<div class="dim">${because(t.cause, t.error)}</div>`}` },
   { name: "state", cell: (/** @type {Task} */ t) => html`<span class="keep"><${State} of=${t.status} />${t.attempts > 1 && html` <span class="dim num" title=${`${t.attempts} attempts`}>×${t.attempts}</span>`}</span>` },
   { name: "on", cell: (/** @type {Task} */ t) => html`<span class="keep"><${WorkerLink} id=${t.worker_id} hostname=${hosts[t.worker_id]} /></span>` },

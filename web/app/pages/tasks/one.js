@@ -23,9 +23,10 @@ export default function One({ id }) {
   });
   if (!t) return html`<${Head} title="Task" /><${Trouble} error=${error} retry=${reload} />${!error && html`<${Loading} />`}`;
   const running = live.includes(t.status), attempts = attemptsOf(t), suite = suiteOf(t);
+  const streams = t.type === "suite" ? ["stderr"] : ["stdout", "stderr"]; // its stdout is for the programs that follow it
   const dealt = t.type === "test" && Boolean(t.config?.share); // its suite gave it tests while it ran: alone it would run none
   return html`
-    <${Head} title=${nameOf(t.name, t.labels?.repository) || id}><${State} of=${t.status} />
+    <${Head} title=${nameOf(t) || id}><${State} of=${t.status} />
       ${suite && html`<a href=${href("tests", [suite])}>${t.type === "suite" ? "its tests" : "its suite"}</a>`}
       ${may("submit") && html`<span class="push">
         ${running && t.status !== "cancelling" && html`<${Act} key="cancel" tone="danger" sure="Really cancel it?" act=${() => cancel(id)}>Cancel<//>`}
@@ -34,7 +35,7 @@ export default function One({ id }) {
     <${Trouble} error=${error} retry=${reload} />
     <${Standing} task=${t} hosts=${hosts} />
     ${(t.attempts > 0 || !running) && html`<${Section} title="Output" aside=${html`<a href=${href("tasks", [id, "log"])}>whole log, search</a>`}>
-      <div class="streams short">${["stdout", "stderr"].map((s) => html`<${Stream} key=${s} task=${id} stream=${s} attempt=${t.attempts} running=${running} />`)}</div><//>`}
+      <div class="streams short">${streams.map((s) => html`<${Stream} key=${s} task=${id} stream=${s} attempt=${t.attempts} running=${running} />`)}</div><//>`}
     ${attempts.length > 0 && html`<${Section} title="Attempts"><${Attempts} id=${id} of=${attempts} hosts=${hosts} /><//>`}
     ${t.outputs && html`<${Artifacts} path=${path} key=${t.attempts} />`}
     <div class="columns">

@@ -31,6 +31,3 @@ export const seconds = (s) => html`<span class="num">${duration(s)}</span>`;
 
 /** Whether an event changes what is known of runs. @param {{type: string, task?: {type?: string}}} e */
 export const aboutTests = (e) => e.type === "tests_recorded" || (e.type === "task_ended" && e.task?.type === "suite");
-
-/** What people call a run: the name of a suite is mostly a path, often ".". @param {{name?: string, repository?: string}} r */
-export const runName = (r) => [r.repository, r.repository && r.name === "." ? "" : r.name].filter(Boolean).join(": ");

@@ -3,8 +3,9 @@ import { html, useState } from "../../vendor/preact.js";
 import { report } from "../../lib/api.js";
 import { count, counted, duration } from "../../lib/format.js";
 import { useData } from "../../lib/live.js";
+import { suiteName } from "../../lib/task.js";
 import { Copy, Empty, Figure, Head, Loading, Note, Section, State, Table, Time, Trouble, WorkerLink } from "../../lib/ui.js";
-import { aboutTests, CaseLink, Commit, LogLink, runName, seconds } from "./parts.js";
+import { aboutTests, CaseLink, Commit, LogLink, seconds } from "./parts.js";
 
 const casesMax = 200; // tests of a group that it can name
 const casesStep = 50; // and how many at once
@@ -26,14 +27,14 @@ const marks = {
 /** @param {{run: string}} props */
 export default function Run({ run }) {
   const { data, error, reload } = useData(async (signal) => (await report("test-run", { run }, signal))[0], [run], { on: aboutTests, after: 3000 });
-  const title = runName(data ?? {}) || run;
+  const title = suiteName(data ?? {}) || run;
   if (!data) return html`<${Head} title=${title} />${error ? html`<${Trouble} error=${error} retry=${reload} />` : html`<${Loading} />`}`;
   const unwell = data.status && data.status !== "completed" && html`<${Note} tone=${data.error ? "bad" : "idle"}>
     <${State} of=${data.status} /> ${data.error ?? "It has not ended"}. For its report: <code>labmesh test --follow ${run}</code><//>`;
   if (!data.cases && unwell) return html`<${Head} title=${title}><a href="#/tests">all runs</a><//>${unwell}`;
   if (!data.cases) return html`<${Head} title=${title} /><${Empty} title="No results of a run with this id are here">It may have recorded none yet. <a href="#/tests">All runs</a><//>`;
   return html`
-    <${Head} title=${title}><a href="#/tests">all runs</a><span class="dim">${data.framework}, ended <${Time} at=${data.ended} />${(data.sha || data.branch) && html`, <${Commit} sha=${data.sha} branch=${data.branch} />`}</span><//>
+    <${Head} title=${title}><a href="#/tests">all runs</a><span class="dim">${data.framework}, ${data.status === "running" ? "last result" : "ended"} <${Time} at=${data.ended} />${(data.sha || data.branch) && html`, <${Commit} sha=${data.sha} branch=${data.branch} />`}</span><//>
     <div class="figures" style=${{ marginBottom: "16px" }}>
       <${Figure} n=${data.cases} name="tests" />
       <${Figure} n=${data.failed} name="failed" tone=${data.failed ? "bad" : ""} />
