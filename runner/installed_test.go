@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/runner/suite"
 )
 
@@ -98,6 +99,17 @@ func TestCoverageLacksTheScriptsThatWereMadeForTheProject(t *testing.T) {
 	if out, err := osexec.CommandContext(t.Context(), "/usr/bin/python3", "-c", program, filepath.Join(a.Keep(), "coverage.0")).CombinedOutput(); string(out) != "cli.py test_a.py\n" {
 		t.Errorf("%v: %s", err, out)
 	}
+}
+
+func TestAVersionFileIsWrittenWhereTheSourcesLackIt(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	tree := map[string]string{"a/__init__.py": "", "b/_version.py": "of = 'sources'\n",
+		"test_a.py": "import a._version, b._version\ndef test_a(): assert (a._version.of, b._version.of) == ('installation', 'sources')\n"}
+	b := newBed(t)
+	a := b.attempt(t, tree, suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_a")})
+	a.Task.Spec.Env = map[string]string{"MESH_TEST_INSTALLED": `{"versions": {"a/_version.py": "of = 'installation'", "b/_version.py": "of = 'installation'", "gone/_version.py": ""}}`}
+	b.run(t, a).want(t, "test_a.py::test_a", labmesh.TestPassed, "")
 }
 
 func TestAnEmptyPythonPathIsNone(t *testing.T) {

@@ -196,7 +196,7 @@ func findThere(task *labmesh.Spec, project *detect.Project) (said string) {
 
 // installThere has the tasks of a suite find the project installed as it is here, unless --env says otherwise.
 func installThere(a *app, task *labmesh.Spec, here detect.Installed) {
-	if len(here.Distributions)+len(here.Packages) == 0 {
+	if len(here.Distributions)+len(here.Packages)+len(here.Versions) == 0 {
 		return
 	}
 	text, err := json.Marshal(here)

@@ -152,6 +152,7 @@ func TestTheInstallationGoesAlongWhereItFits(t *testing.T) {
 	}{
 		"none":       {},
 		"some":       {here: renamed, given: map[string]string{"A": "1"}, want: map[string]string{"A": "1", testInstalled: `{"packages":{"a":"lib"}}`}},
+		"a version":  {here: detect.Installed{Versions: map[string]string{"a/_version.py": "v"}}, want: map[string]string{testInstalled: `{"versions":{"a/_version.py":"v"}}`}},
 		"turned off": {here: renamed, given: map[string]string{testInstalled: ""}, want: map[string]string{testInstalled: ""}},
 		"too large":  {here: large, note: true},
 	} {

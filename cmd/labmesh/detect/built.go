@@ -8,12 +8,16 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/labmesh/labmesh/content/pack"
 )
 
 // versionFile is how setuptools-scm, hatch-vcs and pdm are told where to write the version. No other ignored file is to be sent by it.
 var versionFile = regexp.MustCompile(`\b(?:write_to|version[-_]file)["']?\s*[:=]\s*["']((?:[^"'\n]*/)?_*(?:scm_)?(?:version|about)_*\.py)["']`)
+
+// versionBytesMax bounds such a file where it goes along in a variable.
+const versionBytesMax = 4 << 10
 
 // writesVersion is such a setting whose path is computed, or has the name of the project in its last part.
 var writesVersion = regexp.MustCompile(`\b(?:write_to|version[-_]file)["']?\s*[:=]\s*(?:[^"'\s]|["'][^"'\n]*version\.py["'])`)
@@ -34,6 +38,40 @@ func builtElsewhere(dir string, installed []string) string {
 		}
 		if slices.ContainsFunc(installed, func(site string) bool { return hasCompiled(filepath.Join(site, e.Name())) }) && !hasCompiled(source) {
 			return e.Name()
+		}
+	}
+	return ""
+}
+
+// versionsElsewhere are the version files of some projects in root that were never written there, as where a release is installed
+// beside a fresh clone. See [Installed.Versions].
+func versionsElsewhere(root string, projects, installed []string) map[string]string {
+	texts := map[string]string{}
+	for _, dir := range slices.Compact(slices.Sorted(slices.Values(projects))) {
+		var settings [][]byte
+		for _, name := range projectFiles {
+			settings = append(settings, head(filepath.Join(dir, name)))
+		}
+		for _, file := range named(dir, settings, versionFile) {
+			rel, err := filepath.Rel(root, file)
+			if err != nil || !filepath.IsLocal(rel) || isFile(file) {
+				continue
+			}
+			if text := installedAs(filepath.ToSlash(rel), installed); text != "" && len(text) <= versionBytesMax {
+				texts[filepath.ToSlash(rel)] = text
+			}
+		}
+	}
+	return texts
+}
+
+// installedAs is the text of the installed module of a package that has the longest end of a path; "" where there is none.
+func installedAs(file string, installed []string) string {
+	for ; strings.Contains(file, "/"); _, file, _ = strings.Cut(file, "/") {
+		for _, site := range installed {
+			if text := headOf(site, file); text != "" {
+				return text
+			}
 		}
 	}
 	return ""

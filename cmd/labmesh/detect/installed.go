@@ -19,6 +19,8 @@ type Installed struct {
 	Distributions []Distribution `json:"distributions,omitempty"`
 	// Packages are directories of the root, by the names that they are imported by and do not have themselves.
 	Packages map[string]string `json:"packages,omitempty"`
+	// Versions are the texts of modules that a build writes among the sources, and that only the installation has, by their paths in the root.
+	Versions map[string]string `json:"versions,omitempty"`
 }
 
 // Distribution is what importlib.metadata tells of a project.

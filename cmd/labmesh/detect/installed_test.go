@@ -99,3 +99,21 @@ func TestAProjectBelowTheRootIsFoundWhereACopyIsInstalled(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+// TestAVersionFileThatOnlyTheInstallationHasIsFound: the sources cannot be imported without it.
+func TestAVersionFileThatOnlyTheInstallationHasIsFound(t *testing.T) {
+	t.Setenv("PYTHONPATH", tree(t, map[string]string{"site-packages/a/_version.py": "installed", "site-packages/_version.py": "of another"})+"/site-packages")
+	for _, c := range []struct{ setting, here, want string }{
+		{"src/a/_version.py", "src/a/__init__.py", "installed"},
+		{"a/_version.py", "a/__init__.py", "installed"},
+		{"src/a/_version.py", "src/a/_version.py", ""},
+		{"src/b/_version.py", "src/b/__init__.py", ""},
+		{"../a/_version.py", "a/__init__.py", ""},
+	} {
+		root := tree(t, map[string]string{"pyproject.toml": "[project]\nversion-file = '" + c.setting + "'\n", c.here: ""})
+		p := Suite{Root: root, Framework: "pytest", Paths: []string{"."}}
+		if got := p.Project(t.Context()).Installed.Versions; got[c.setting] != c.want || c.want == "" && len(got) > 0 {
+			t.Errorf("%+v: %v", c, got)
+		}
+	}
+}

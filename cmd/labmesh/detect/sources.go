@@ -108,7 +108,7 @@ func (p *Suite) Project(ctx context.Context) Project {
 			standard = append(standard, dir)
 		}
 	}
-	found.Installed = Installed{installedFrom(p.Root, p.Paths, append(slices.Clone(seen), here)), renamedIn(p.Root, packages)}
+	found.Installed = Installed{Distributions: installedFrom(p.Root, p.Paths, append(slices.Clone(seen), here)), Packages: renamedIn(p.Root, packages)}
 	maps.Copy(found.Installed.Packages, linked)
 	g := guesser{p, &found, seen, standard, installed}
 	projects := []string{p.Root}
@@ -120,6 +120,7 @@ func (p *Suite) Project(ctx context.Context) Project {
 		}
 	}
 	g.members(projects)
+	found.Installed.Versions = versionsElsewhere(p.Root, projects, installed)
 	if name := builtElsewhere(here, installed); name != "" && slices.ContainsFunc(installed, func(site string) bool { return hasModule(site, name) }) { // else an import hook joins the two
 		found.Unbuilt = name
 	}

@@ -193,6 +193,9 @@ def install(plan: dict) -> None:
         directory = os.path.normpath(os.path.join(here, late["dir"]))
         put_last(unlisted(directory) if late.get("guessed") else directory, late["yields"], "%s.%d" % (site, number))
     given = json.loads(os.environ.pop("MESH_TEST_INSTALLED", "") or "{}")
+    for path, text in given.pop("versions", {}).items():
+        with contextlib.suppress(OSError), open(os.path.join(here, path), "x", encoding="utf-8") as f:  # --setup may have written it
+            f.write(text)
     packages = given.get("packages", {})
     for name, source in packages.items():
         rename(name, os.path.normpath(os.path.join(here, source)), site)
