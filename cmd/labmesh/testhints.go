@@ -25,6 +25,8 @@ const (
 
 var (
 	noModule  = regexp.MustCompile(`No module named '(\w+)([\w.]*)`)
+	noName    = regexp.MustCompile(`cannot import name '(\w+)' from (?:partially initialized module )?'([\w.]+)'`)
+	noOwnFile = regexp.MustCompile(`No such file or directory: '([^/'][^']*)'`)
 	noLibrary = regexp.MustCompile(` (lib[\w+.-]+): cannot open shared object file`)
 	noPath    = regexp.MustCompile(`No such file or directory: '(/[^']+)'| (/[^\s:]+)(?:: no such file| does not exist)`)
 	noFile    = regexp.MustCompile(`\b(FileNotFoundError|TemplateNotFound|TemplateDoesNotExist|could not collect)\b`)
@@ -66,7 +68,7 @@ func (h *hinter) of(message string) []string {
 		return nil
 	}
 	var all []string
-	for _, find := range []func(string) []string{h.installed, h.remembered, h.pythonPath, h.library, h.unsent, h.unbuilt, h.module, h.ofMachine, h.ofPackage, h.database, h.django, portOfNode} {
+	for _, find := range []func(string) []string{h.installed, h.remembered, h.pythonPath, h.library, h.unsent, h.unbuilt, h.generated, h.module, h.ofMachine, h.ofPackage, h.database, h.django, portOfNode} {
 		if all = find(message); len(all) > 0 {
 			break
 		}
@@ -204,10 +206,32 @@ func (h *hinter) unbuilt(message string) []string {
 	if m == nil || m[2] == "" {
 		return nil
 	}
-	at := path.Join(holds(h.ship.root, m[1]), m[1], strings.ReplaceAll(m[2], ".", "/"))
+	at := path.Join(holds(h.ship.root, m[1], h.ship.leftOut...), m[1], strings.ReplaceAll(m[2], ".", "/"))
 	for _, end := range []string{".pyx", ".c", ".cpp", ".cc", ".f90"} {
 		if present(h.ship.root, at+end) != "" {
 			return []string{m[1] + m[2] + " is compiled from " + printable(at+end) + ": --setup 'pip install -e .' builds it on each worker"}
+		}
+	}
+	return nil
+}
+
+// generated is a module or file that the installation of the project has here, and its sources lack.
+func (h *hinter) generated(message string) []string {
+	reason, name := junit.Reason(message), ""
+	if m := noModule.FindStringSubmatch(reason); m != nil {
+		name = strings.ReplaceAll(m[1]+m[2], ".", "/")
+	} else if m := noName.FindStringSubmatch(reason); m != nil {
+		name = strings.ReplaceAll(m[2], ".", "/") + "/" + m[1]
+	} else if m := noOwnFile.FindStringSubmatch(reason); m != nil {
+		name = path.Clean(m[1])
+	}
+	for ; strings.Contains(name, "/"); _, name, _ = strings.Cut(name, "/") {
+		if !slices.ContainsFunc(h.has.modules, func(site string) bool { return present(site, name) != "" }) {
+			continue
+		}
+		top, _, _ := strings.Cut(name, "/")
+		if sources := filepath.Join(h.ship.root, holds(h.ship.root, top, h.ship.leftOut...)); hasPython(filepath.Join(sources, top)) && present(sources, name) == "" {
+			return []string{printable(name) + " is installed here, and workers test the sources, which lack it. If a build makes it: --setup 'pip install .'"}
 		}
 	}
 	return nil
@@ -285,7 +309,8 @@ func (h *hinter) django(message string) []string {
 }
 
 // holds is the directory below root, as seen from there, that has a module or library of this name; "" where there is none, or it is root itself.
-func holds(root, module string) (found string) {
+// It does not look into some paths.
+func holds(root, module string, without ...string) (found string) {
 	looked := 0
 	_ = filepath.WalkDir(root, func(at string, d fs.DirEntry, err error) error { // what cannot be read holds none
 		rel, _ := filepath.Rel(root, at)
@@ -295,6 +320,8 @@ func holds(root, module string) (found string) {
 			return nil
 		case looked > modulesLooked:
 			return filepath.SkipAll
+		case d.IsDir() && within(filepath.ToSlash(rel), without):
+			return filepath.SkipDir
 		case d.Name() == module && (strings.Contains(module, ".so") || hasPython(at)) || moduleEnd.ReplaceAllString(d.Name(), ".py") == module+".py" && !d.IsDir():
 			if found = filepath.ToSlash(filepath.Dir(rel)); found == "." {
 				found = ""

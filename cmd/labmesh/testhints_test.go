@@ -58,6 +58,25 @@ func TestANamesakeOfAModuleIsNoHint(t *testing.T) {
 	}
 }
 
+func TestAHintNamesWhatOnlyTheInstallationHas(t *testing.T) {
+	t.Parallel()
+	root := tree(t, map[string]string{"src/app/__init__.py": "", "src/app/both.py": "", "build/lib/app/table.py": ""})
+	site := tree(t, map[string]string{"app/both.py": "", "app/table.py": "", "app/data/a.json": "", "other/table.py": ""})
+	for reason, want := range map[string]string{
+		"ModuleNotFoundError: No module named 'app.table'":                                "app/table",
+		"ImportError: cannot import name 'table' from partially initialized module 'app'": "app/table",
+		"FileNotFoundError: [Errno 2] No such file or directory: 'src/app/data/a.json'":   "app/data/a.json",
+		"ImportError: cannot import name 'both' from 'app'":                               "",
+		"ImportError: cannot import name 'nowhere' from 'app'":                            "",
+		"ImportError: cannot import name 'table' from 'other'":                            "",
+	} {
+		h := hinter{ship: &shipping{root: root, leftOut: []string{"build/"}}, here: root, has: equipment{modules: []string{site}}}
+		if got, _, _ := strings.Cut(strings.Join(h.of(reason), "|"), " is installed here"); got != want {
+			t.Errorf("%s: %q, want %q", reason, got, want)
+		}
+	}
+}
+
 func TestAHintSaysWhoSetsDjangoUp(t *testing.T) {
 	t.Parallel()
 	root := tree(t, map[string]string{"web/manage.py": "os.environ.setdefault('DJANGO_SETTINGS_MODULE', 'shop.settings')", "web/polls/tests.py": ""})
