@@ -17,7 +17,8 @@ type module struct {
 	workers  int
 	slots    int
 	cases    []suite.Case
-	compiles map[string]float64 // seconds, by package
+	compiles map[string]float64                     // seconds, by package
+	compile  func(string, labmesh.WorkerID) float64 // as the suite is told
 }
 
 func newModule(seed uint64) *module {
@@ -43,7 +44,7 @@ func (m *module) run(t *testing.T, told map[string]labmesh.WorkerID, cached func
 		truths[c.ID], known[i].Seconds = truth{seconds: c.Seconds}, about(c.Seconds)
 	}
 	mesh := &model{
-		q: suite.New(known, suite.Options{Start: 0.3, Built: told}), cases: truths, latency: 0.01,
+		q: suite.New(known, suite.Options{Start: 0.3, Built: told, Compile: m.compile}), cases: truths, latency: 0.01,
 		workers: machines(0.15, slices.Repeat([]float64{1}, m.workers)...), start: func(string) float64 { return 0.3 },
 		compile: func(w labmesh.WorkerID, file string) (seconds float64) {
 			if ran[file] != w && !cached(w, file) {
@@ -83,6 +84,63 @@ func TestAPackageGoesBackToWhereItWasBuilt(t *testing.T) {
 		if t.Logf("%s: %.2f", name, told/untold); told > c.most*untold {
 			t.Errorf("%s: %.0f s, and %.0f s where nobody tells", name, told, untold)
 		}
+	}
+}
+
+// TestPackagesMoveByWhatItTakesToCompileThem, where a worker with few of them would take on many that it has never built.
+func TestPackagesMoveByWhatItTakesToCompileThem(t *testing.T) {
+	t.Parallel()
+	for changed, most := range map[bool]float64{false: 0.9, true: 1.05} {
+		told, untold := 0.0, 0.0
+		for seed := range uint64(40) {
+			m := newModule(seed)
+			_, built := m.run(t, nil, func(labmesh.WorkerID, string) bool { return false })
+			cached := func(w labmesh.WorkerID, file string) bool { return !changed && built[file] == w }
+			without, _ := m.run(t, built, cached)
+			m.compile = func(file string, on labmesh.WorkerID) float64 {
+				if built[file] == on {
+					return 0
+				}
+				return 2 // about the median
+			}
+			with, _ := m.run(t, built, cached)
+			told, untold = told+with, untold+without
+		}
+		if t.Logf("all has changed: %v; %.2f", changed, told/untold); told > most*untold {
+			t.Errorf("all has changed: %v; %.0f s, and %.0f s where nobody tells", changed, told, untold)
+		}
+	}
+}
+
+// TestPackagesWaitForALongTestThatIsAboutToEnd: on the worker that is free they would have to be compiled.
+func TestPackagesWaitForALongTestThatIsAboutToEnd(t *testing.T) {
+	t.Parallel()
+	workers := machines(0.15, 1, 1)
+	own, other := workers[0].ID, workers[1].ID
+	var cases []suite.Case
+	truths, built := map[string]truth{}, map[string]labmesh.WorkerID{}
+	add := func(file, name string, seconds float64, on labmesh.WorkerID) {
+		cases = append(cases, suite.Case{ID: file + "::" + name, File: file, Name: name, Seconds: seconds, Start: 0.05})
+		truths[file+"::"+name], built[file] = truth{seconds: seconds}, on
+	}
+	add("./a", "TestLong", 10, own)
+	add("./a", "TestShort", 0.01, own)
+	add("./b", "TestLong", 9, other)
+	for i := range 20 {
+		add(fmt.Sprint("./p", i), "Test", 0.05, own)
+	}
+	compile := func(file string, on labmesh.WorkerID) float64 {
+		if built[file] == on {
+			return 0
+		}
+		return 1
+	}
+	mesh := &model{
+		q: suite.New(cases, suite.Options{Start: 0.05, Built: built, Compile: compile}), cases: truths, latency: 0.01, workers: workers,
+		start: func(string) float64 { return 0.05 }, compile: func(w labmesh.WorkerID, file string) float64 { return compile(file, w) },
+	}
+	if must.Do(t, mesh.run()); mesh.now > 14.5 {
+		t.Errorf("it took %.1f s; its own worker runs all of them in 12.4 s", mesh.now)
 	}
 }
 

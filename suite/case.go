@@ -112,6 +112,8 @@ type Options struct {
 
 	// Built are the workers on which Go packages ran last.
 	Built map[string]labmesh.WorkerID
+	// Compile is how many seconds longer a Go package takes on a worker, since that has never built it. Nil where nobody knows.
+	Compile func(file string, on labmesh.WorkerID) float64
 
 	// Starts are the programs that files or Go packages name, and that the submitter has. Their tests may fail in any way without one.
 	Starts map[string][]string

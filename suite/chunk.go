@@ -124,7 +124,7 @@ func (c *chunk) guess(times *estimate.Times, now time.Time) {
 
 // wall is how long a chunk that is out will take from now, in seconds. A case that runs is
 // thought to run for as long again at least: of long ones that is about right, and quick ones are over soon. The last one
-// is believed to take its time, where that is known: what follows must be there when it ends.
+// is believed to take its time, where that is known: what follows must be there when it ends. So is a long one of Go.
 func (c *chunk) wall(now time.Time) float64 {
 	rest := max(c.rest, 0) / c.worker.Speed()
 	if c.idle() && c.worker.collects(c) {
@@ -143,10 +143,24 @@ func (c *chunk) wall(now time.Time) float64 {
 	switch {
 	case len(c.left) > 1 && c.starts == nil && c.running(0, now) > longCase:
 		return max(rest-since, c.afterLong(now))
+	case c.starts != nil && since > longCase && c.mayTake(since/overdue):
 	case len(c.left) != 1 || !c.knows():
 		return max(rest-since, since)
 	}
 	return math.Abs(rest - since)
+}
+
+// overdue is how many times its usual time a case of Go has run when that is not believed any more.
+const overdue = 1.5
+
+// mayTake reports whether a case that is left is known to take so many seconds. Go runs tests side by side, so it may be at any.
+func (c *chunk) mayTake(seconds float64) bool {
+	for it, guess := range c.left {
+		if it.sure && guess/c.worker.Speed() >= seconds {
+			return true
+		}
+	}
+	return false
 }
 
 // longCase is after how many seconds without a record a chunk is thought to be at one case. Those of quick ones come in batches.

@@ -46,14 +46,14 @@ const lastTimes = `SELECT file, name, coalesce(parameters, ''), arg_max(seconds,
 const timed = `verdict IN ('passed', 'failed', 'xfailed', 'xpassed', 'timeout') AND seconds >= 0`
 
 // What the Go packages of a repository took before their first test, its Python files and classes to be set up, and the files of a
-// command in all, as chunks have told; and where each ran last.
+// command in all, as chunks have told; where each ran last, and where at all; and the longest that it took.
 // It is the lower quartile: the first run on a machine compiles everything, and says little of the next. The file of a command takes
 // as long as in its two newest runs at least.
 const (
 	packageStart = 1.0 // seconds, where nobody has
 	packageDays  = 30
 	started      = `SELECT s.key, greatest(quantile_disc(s.value::DOUBLE, 0.25), list_min(arg_max(s.value::DOUBLE, t.end_time, 2) FILTER ((t.result->>'framework') = 'command'))),
-  arg_max(t.worker_id, t.end_time)
+  arg_max(t.worker_id, t.end_time), string_agg(DISTINCT t.worker_id, ' '), max(s.value::DOUBLE)
 FROM distributed_tasks AS t, json_each(t.result, '$.starts') AS s
 WHERE t.type = 'test' AND t.end_time > now()::TIMESTAMP - INTERVAL %d DAY AND t.result::VARCHAR LIKE '%%"starts":{%%'
   AND coalesce(t.labels->>'repository', '') = %s AND (t.result->>'framework') = %s GROUP BY ALL`
@@ -75,10 +75,25 @@ WHERE suite = (SELECT arg_max(` + suiteID + `, end_time) FROM chunks) HAVING cou
 type history struct {
 	seconds map[estimate.Work]float64
 	speeds  map[labmesh.WorkerID]float64
-	starts  map[string]float64          // of Go packages, and of files and classes of Python
-	built   map[string]labmesh.WorkerID // where these ran last
-	shared  float64                     // seconds for the fixtures of a session, in each interpreter
+	starts  map[string]float64 // of Go packages, and of files and classes of Python
+	built   builds
+	shared  float64 // seconds for the fixtures of a session, in each interpreter
 	err     error
+}
+
+// builds are the workers that have compiled Go packages, and what that takes.
+type builds struct {
+	last    map[string]labmesh.WorkerID
+	ever    map[string][]string
+	compile float64 // seconds. It is the median: the first package on a worker also compiles what all need
+}
+
+// lacks is [suite.Options.Compile].
+func (b builds) lacks(file string, on labmesh.WorkerID) float64 {
+	if slices.Contains(b.ever[file], string(on)) {
+		return 0
+	}
+	return b.compile
 }
 
 // askHistory returns a function that gives the history of the cases, once they are known. Most of it is looked up during the collection.
@@ -133,16 +148,21 @@ func (e *earlierRuns) consult(sql string) (api.QueryReply, error) {
 	return reply, err
 }
 
-// readStarts looks up what packages, files and classes take besides their tests, and where they ran last.
-func (e *earlierRuns) readStarts() (starts map[string]float64, built map[string]labmesh.WorkerID) {
+// readStarts looks up what packages, files and classes take besides their tests, and where they have run.
+func (e *earlierRuns) readStarts() (starts map[string]float64, built builds) {
 	sql := fmt.Sprintf(started, packageDays, quote(e.cfg.Task.Labels["repository"]), quote(string(e.cfg.Framework)))
 	reply, _ := e.consult(sql) // without an answer the run will show it
-	starts, built = make(map[string]float64, len(reply.Rows)), make(map[string]labmesh.WorkerID, len(reply.Rows))
+	starts, built = make(map[string]float64, len(reply.Rows)), builds{last: map[string]labmesh.WorkerID{}, ever: map[string][]string{}}
+	var longer []float64
 	for _, row := range reply.Rows {
-		if len(row) == 3 {
+		if len(row) == 5 {
 			file := asText(row[0])
-			starts[file], built[file] = asNumber(row[1]), labmesh.WorkerID(asText(row[2]))
+			starts[file], built.last[file], built.ever[file] = asNumber(row[1]), labmesh.WorkerID(asText(row[2])), strings.Fields(asText(row[3]))
+			longer = append(longer, asNumber(row[4])-starts[file])
 		}
+	}
+	if slices.Sort(longer); len(longer) > 0 {
+		built.compile = longer[(len(longer)-1)/2]
 	}
 	return starts, built
 }

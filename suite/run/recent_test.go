@@ -118,9 +118,24 @@ func TestWhatTookLongerTwiceHasBecomeSlower(t *testing.T) {
 		for framework, want := range map[Framework]float64{Command: want, Go: 1} { // what Go takes longer is to compile
 			runs.cfg.Framework = framework
 			must.Get(db.Exec("UPDATE distributed_tasks SET result = json_object('framework', ?, 'starts', json_object('a', if(day <= ?, 9, 1)))", string(framework), days))(t)
-			if got, built := runs.readStarts(); got["a"] != want || built["a"] != "w1" {
+			if got, built := runs.readStarts(); got["a"] != want || built.last["a"] != "w1" {
 				t.Errorf("%s after %d runs: %v, last on %v", framework, days, got, built)
 			}
+		}
+	}
+}
+
+// TestAPackageIsToBeCompiledWhereItNeverRan, for as long as most took in their first run: one has also compiled what all need.
+func TestAPackageIsToBeCompiledWhereItNeverRan(t *testing.T) {
+	t.Parallel()
+	runs := oldRuns(t, "main")
+	runs.cfg.Framework = Go
+	const starts = "json_object('a', if(day = 9, 30, 1), 'b', if(day = 9, 3, 1), 'c', if(day = 9, 2, 1))"
+	must.Get(runs.cfg.Mesh.(oldMesh).db.Exec("UPDATE distributed_tasks SET result = json_object('framework', 'go', 'starts', " + starts + ") WHERE day <= 9"))(t)
+	_, built := runs.readStarts()
+	for on, want := range map[labmesh.WorkerID]float64{"w1": 0, "w9": 0, "w10": 2} {
+		if got := built.lacks("a", on); got != want {
+			t.Errorf("on %s it takes %g s longer, want %g", on, got, want)
 		}
 	}
 }

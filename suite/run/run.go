@@ -152,7 +152,8 @@ func (r *runner) all(ctx context.Context) error {
 		Start:       start,
 		Wanted:      wanted,
 		Setups:      before.starts,
-		Built:       before.built,
+		Built:       before.built.last,
+		Compile:     before.built.lacks,
 		Starts:      r.cfg.Starts,
 		Quarantined: func(id string) bool { return r.cfg.Quarantine.Holds(id, r.link.began) },
 	})
