@@ -143,8 +143,8 @@ func (c *chunk) wall(now time.Time) float64 {
 	switch {
 	case len(c.left) > 1 && c.starts == nil && c.running(0, now) > longCase:
 		return max(rest-since, c.afterLong(now))
-	case c.starts != nil && since > longCase && c.mayTake(since/overdue):
-	case len(c.left) != 1 || !c.knows():
+	case c.starts != nil && since > longCase && c.knows(since/overdue): // Go runs tests side by side, so it may be at any
+	case len(c.left) != 1 || !c.knows(0):
 		return max(rest-since, since)
 	}
 	return math.Abs(rest - since)
@@ -152,16 +152,6 @@ func (c *chunk) wall(now time.Time) float64 {
 
 // overdue is how many times its usual time a case of Go has run when that is not believed any more.
 const overdue = 1.5
-
-// mayTake reports whether a case that is left is known to take so many seconds. Go runs tests side by side, so it may be at any.
-func (c *chunk) mayTake(seconds float64) bool {
-	for it, guess := range c.left {
-		if it.sure && guess/c.worker.Speed() >= seconds {
-			return true
-		}
-	}
-	return false
-}
 
 // longCase is after how many seconds without a record a chunk is thought to be at one case. Those of quick ones come in batches.
 const longCase = 0.25
@@ -191,12 +181,12 @@ func (c *chunk) reach() int {
 }
 
 // atLast reports whether a chunk has one case left, and nobody knows how long that takes.
-func (c *chunk) atLast() bool { return len(c.left) == 1 && !c.knows() }
+func (c *chunk) atLast() bool { return len(c.left) == 1 && !c.knows(0) }
 
-// knows reports whether it is known of any case that is left how long it takes.
-func (c *chunk) knows() bool {
-	for it := range c.left {
-		if it.sure {
+// knows reports whether any case that is left is known to take so many seconds, or more.
+func (c *chunk) knows(seconds float64) bool {
+	for it, guess := range c.left {
+		if it.sure && guess >= seconds*c.worker.Speed() {
 			return true
 		}
 	}
@@ -357,7 +347,7 @@ func (c *chunk) dismiss() Order {
 // dismiss lets chunks end that are about to have run all they had, where there is nothing more: no other is to leave them anything.
 func (u *underway) dismiss(now time.Time) (orders []Order) {
 	for _, c := range u.chunks {
-		if !c.asked.IsZero() || c.ahead() >= spareLeast && (!c.knows() || c.wall(now) > 2*divideWorth) {
+		if !c.asked.IsZero() || c.ahead() >= spareLeast && (!c.knows(0) || c.wall(now) > 2*divideWorth) {
 			return nil // what comes back is for them
 		}
 	}

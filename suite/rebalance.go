@@ -225,7 +225,7 @@ func (r rebalance) leave(from, to *slot, slots []slot) (o Order, ok bool) {
 
 // firstPart is how many seconds of its share a chunk keeps that has the whole suite, when others are ready: the rest is dealt out in order.
 func firstPart(c *chunk, share float64) float64 {
-	if c.knows() {
+	if c.knows(0) {
 		return share / shareGrowing
 	}
 	return share / shareGrowingGuess
@@ -235,7 +235,7 @@ func firstPart(c *chunk, share float64) float64 {
 // yet to start there, or is there while none of the cases has ended.
 func (c *chunk) fresh(to *slot, now time.Time) bool {
 	switch {
-	case !c.blind || c.share != all || c.knows():
+	case !c.blind || c.share != all || c.knows(0):
 		return false
 	case to.grows():
 		return c.seen == 0 && now.Sub(c.handed) < keepsBriefly
