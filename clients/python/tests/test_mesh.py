@@ -317,6 +317,7 @@ class Scripts(Case):
     def test_an_interrupt_cancels_everything_and_says_so(self) -> None:
         node = FakeNode(self)
         program = "import time, sys; from labmesh import Mesh; m = Mesh(sys.argv[1], 'key'); f = [m.submit(time.sleep, 60) for _ in range(5)]; print('go', flush=True); time.sleep(60)"
+        program = "import signal; signal.signal(signal.SIGINT, signal.default_int_handler); " + program  # a shell has a background job ignore it
         env = {**os.environ, "PYTHONPATH": str(PACKAGE)}
         with subprocess.Popen([sys.executable, "-c", program, node.url], env=env, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
             assert process.stdout and process.stderr
