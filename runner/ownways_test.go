@@ -137,6 +137,21 @@ def pytest_configure(config):
 	}
 }
 
+// TestInstalledModulesThatAreNamedAreInTheIdsOfTheirTests, though not in pytest's. Else an id would mean another test in each selection.
+func TestInstalledModulesThatAreNamedAreInTheIdsOfTheirTests(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	installed := t.TempDir()
+	must.Do(t, os.WriteFile(filepath.Join(installed, "test_one.py"), []byte("def test_a(): pass\n"), 0o600))
+	must.Do(t, os.WriteFile(filepath.Join(installed, "test_two.py"), []byte("def test_a(): assert 0\n"), 0o600))
+	b := newBed(t)
+	a := b.attempt(t, map[string]string{"pytest.ini": ""}, suite.Config{Framework: suite.Pytest, Paths: ids("."), Args: ids("--pyargs test_one test_two"), Share: &suite.Share{Parts: 1}})
+	a.Task.Spec.Env = map[string]string{"MESH_TEST_NO_PATH": "1", "PYTHONPATH": installed}
+	got := b.run(t, a)
+	got.want(t, "test_one.py::test_a", labmesh.TestPassed, "")
+	got.want(t, "test_two.py::test_a", labmesh.TestFailed, "assert 0")
+}
+
 // TestWhatIsInstalledIsToldApartByItsName, though pytest calls it alike. Else an id would mean another test in each selection.
 func TestWhatIsInstalledIsToldApartByItsName(t *testing.T) {
 	t.Parallel()

@@ -140,7 +140,7 @@ func TestPackagesWaitForALongTestThatIsAboutToEnd(t *testing.T) {
 		start: func(string) float64 { return 0.05 }, compile: func(w labmesh.WorkerID, file string) float64 { return compile(file, w) },
 	}
 	if must.Do(t, mesh.run()); mesh.now > 14.5 {
-		t.Errorf("it took %.1f s; its own worker runs all of them in 12.4 s", mesh.now)
+		t.Errorf("it took %.1f s: too many packages have moved", mesh.now)
 	}
 }
 
