@@ -204,15 +204,12 @@ func (r *testRun) artifacts(ctx context.Context, rep *suiterun.Report) ([]brough
 
 // suiteVerdict is how `labmesh test` ends.
 func suiteVerdict(rep *suiterun.Report, p testPlan, err error) error {
-	none := rep.Counts.Total == 0 && len(rep.Errors) == 0 && !rep.Spared
 	switch {
 	case rep.Interrupted:
 		return exitError{exitInterrupted, fmt.Sprintf("interrupted: %d of %d tests had ended, the rest were cancelled", rep.Counts.Done(), rep.Counts.Total)}
 	case err != nil:
 		return err
-	case none && rep.Counts.Deselected > 0:
-		return usagef("no tests were found in %s (%s): %d deselected; check the selection", p.Name, p.Framework, rep.Counts.Deselected)
-	case none:
+	case rep.Counts.Total == 0 && len(rep.Errors) == 0 && !rep.Spared:
 		return usagef("no tests were found in %s (%s): check the paths and the selection", p.Name, p.Framework)
 	case !rep.OK():
 		return exitError{exitFailed, ""}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/labmesh/labmesh"
@@ -35,14 +34,6 @@ func TestFilesThatSkipThemselvesAreNoTests(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%+v: exit code %d, want %d", c, got, c.want)
 		}
-	}
-}
-
-func TestASelectionOfNothingSaysHowManyWereLeftOut(t *testing.T) {
-	t.Parallel()
-	err := suiteVerdict(&suiterun.Report{Counts: suite.Counts{Deselected: 7}}, testPlan{}, nil)
-	if exitCode(err) != exitUsage || !strings.Contains(err.Error(), "7 deselected") {
-		t.Errorf("exit code %d: %v", exitCode(err), err)
 	}
 }
 
