@@ -268,9 +268,3 @@ var sharedDown = regexp.MustCompile(takenDown + `(?:fixture \S+ of|tearDown(?:Cl
 func SharedTearDown(message string) string {
 	return strings.TrimPrefix(sharedDown.FindString("\n"+message), "\n")
 }
-
-var gaveUp = regexp.MustCompile(`(?i)(cannot|can't|could not|couldn't|did not|didn't|failed to|unable to) (be )?(start|launch|open|bind|listen|lock|acquire|reserve|claim)`)
-
-// TriedInVain reports whether the reason of a skip says that a test has tried to get something, which another program may have had.
-// Who lacks it altogether mostly says that otherwise.
-func TriedInVain(reason string) bool { return gaveUp.MatchString(reason) }

@@ -114,6 +114,7 @@ func TestProgramsThatNeedOnePortTakeTurns(t *testing.T) {
 		"go, with a package that fell":   {suite.Config{Framework: suite.Go, Cases: append(ids("./a::TestA ./b::TestA"), goCases...)}, "a_test.go", bindsInGo + `if l, _ := net.Listen("tcp", "127.0.0.1:PORT"); l == nil { log.Fatal("fatal error: runtime: out of memory") } }`, "./a::TestA passed\n" + strings.Replace(inGo, ".::Test3/a", "./b::TestA error\n.::Test3/a", 1) + "passed\n"},
 		"go has it itself":               {suite.Config{Framework: suite.Go, Cases: goCases}, "a_test.go", bindsInGo + "if l := bind(); bind() == nil { t.Error(l) } }", inGo + "failed\n"},
 		"a command that skips":           {suite.Config{Framework: suite.Command, Command: ids("{file} {junit}"), Files: ids("a.sh")}, "a.sh", strings.Replace(command, " && ", " 2>/dev/null && ", 1) + ` || echo '<testsuite><testcase name="a"><skipped message="could not start it"/></testcase></testsuite>' >$1`, "a.sh::a passed\n"},
+		"a command lacks memory":         {suite.Config{Framework: suite.Command, Command: ids("{file} {junit}"), Files: ids("a.sh")}, "a.sh", strings.Replace(command, " && ", " 2>/dev/null && ", 1) + ` || echo '<testsuite><testcase name="a"><skipped message="not enough memory"/></testcase></testsuite>' >$1`, "a.sh::a passed\n"},
 		"a command":                      {suite.Config{Framework: suite.Command, Command: ids("{file} {junit}"), Files: ids("a.sh")}, "a.sh", command, "a.sh::a passed\n"},
 	} {
 		t.Run(name, func(t *testing.T) {

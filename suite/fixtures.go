@@ -10,7 +10,7 @@ import (
 
 // A fixture skips its tests where it cannot have a server, a device or a lock. If it was set up in another chunk, then that one may have had
 // the thing, or only its machine has it. So these tests run again at the end, there, in one interpreter. So do those that say that they
-// have tried in vain.
+// have tried in vain, or have found too little memory.
 
 // Fixtures is what the result of a chunk says of those of pytest, of each setUpClass, and of each call of skip that its tests came by.
 type Fixtures struct {
@@ -27,7 +27,7 @@ func RunSkipsAgain(q *Queue, told func() []Fixtures) (again int) {
 	q.skips.uncompared = false
 	able, parts := q.skips.ableElsewhere(told()), partsOf(q.verdicts.items)
 	for _, it := range q.verdicts.items {
-		if it.Verdict != labmesh.TestSkipped || it.strange || it.Case.Skipped != "" || q.meet(it.Last().Worker).marked(it) {
+		if it.Verdict != labmesh.TestSkipped && !gaveUp(it, it.Last()) || it.strange || it.Case.Skipped != "" || q.meet(it.Last().Worker).marked(it) {
 			continue
 		}
 		if workers, may := q.skips.mayRunAlone(it, able[it.Last().Task], parts); may {
@@ -38,6 +38,11 @@ func RunSkipsAgain(q *Queue, told func() []Fixtures) (again int) {
 		}
 	}
 	return again
+}
+
+// gaveUp reports whether a test has called pytest.xfail in place of a skip, as those of NumPy do at a MemoryError.
+func gaveUp(it *item, r Run) bool {
+	return r.Verdict == labmesh.TestXFailed && !it.Case.Excused && junit.TriedInVain(r.Message)
 }
 
 // mayRunAlone reports whether a case that was skipped may run with no other interpreter beside, and on which workers.

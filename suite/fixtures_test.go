@@ -73,6 +73,47 @@ func TestWhatAFixtureSkippedRunsWhereItWasSetUp(t *testing.T) {
 	}
 }
 
+// TestWhatFoundNoMemoryRunsAgainAlone: the test in the other slot has had it. Alone it fails, as at home.
+func TestWhatFoundNoMemoryRunsAgainAlone(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		how          string
+		marked, runs bool
+	}{
+		"it skips itself":   {"skipped 17.0 GB memory required, but 15.1 GB available", false, true},
+		"it calls xfail":    {"xfailed MemoryError raised", false, true},
+		"for a bug":         {"xfailed rounds wrongly", false, false},
+		"a mark expects it": {"xfailed takes 20 GB of memory", true, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			cases := []suite.Case{{ID: "f::T", File: "f", Name: "T", Seconds: 20, Excused: c.marked}, {ID: "g::T", File: "g", Name: "T", Seconds: 20}}
+			q := suite.New(cases, suite.Options{Divisible: true})
+			q.SetWorkers([]suite.Worker{{ID: "a", Slots: 2, Speed: 1}})
+			end := func(chunk *suite.Chunk, how string) {
+				record := partRecords("pytest", "T "+how)[0]
+				record.File = chunk.Cases[0].File
+				q.Recorded(chunk.ID, sourceOf(chunk), 0, []labmesh.TestCase{record}, start)
+				q.Ended(chunk.ID, sourceOf(chunk), suite.End{Started: true, OK: how != "failed", Cause: labmesh.CauseExit}, start)
+			}
+			for _, o := range q.Next(start) {
+				end(o.Start, map[string]string{"f": c.how, "g": "passed"}[o.Start.Cases[0].File])
+			}
+			q.Next(start)
+			if again := suite.RunSkipsAgain(q, func() []suite.Fixtures { return nil }); (again == 1) != c.runs {
+				t.Fatalf("%d run again", again)
+			}
+			if !c.runs {
+				return
+			}
+			end(hand(t, q, start), "failed")
+			if _, n := q.Final(); n.Bad != 1 || n.Passed != 1 || n.Total != 2 {
+				t.Errorf("%+v", n)
+			}
+		})
+	}
+}
+
 func TestASkipDoesNotGoBackToWhereItLackedSomething(t *testing.T) {
 	t.Parallel()
 	q := twoRuns{framework: "pytest", poor: "T error " + noDot, rich: "T skipped reserved", opts: suite.Options{Divisible: true}}.queue(t, false)

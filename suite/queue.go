@@ -285,7 +285,7 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 	if mine && (tc.Verdict != labmesh.TestPassed || namesake || run.undone != "" || q.opts.Together != "") {
 		q.skips.open = append(q.skips.open, it)
 		q.skips.suspect(it, run)
-		q.skips.uncompared = q.skips.uncompared || tc.Verdict == labmesh.TestSkipped && q.opts.Divisible
+		q.skips.uncompared = q.skips.uncompared || q.opts.Divisible && (tc.Verdict == labmesh.TestSkipped || gaveUp(it, run))
 	}
 	if mine && it.Flaky {
 		q.skips.open = slices.Clone(q.verdicts.items) // some may have been skipped for it

@@ -37,7 +37,7 @@ type skips struct {
 	undone     undone
 	subs       failedSubs
 	suspects   []suspect
-	uncompared bool // a case of Python was skipped since [RunSkipsAgain]
+	uncompared bool // a case of Python was skipped, or has given up, since [RunSkipsAgain]
 }
 
 // notRun reports whether a worker may say so of a case that it does not have.

@@ -253,7 +253,9 @@ func (c *chunk) clashes(v verdict) bool {
 	t.reached, t.intruded, t.said, t.suspect = nil, false, false, t.suspect || intruded || said
 	skipped := v.verdict == labmesh.TestSkipped
 	tried := skipped && c.conf.Framework == Command && junit.TriedInVain(v.message) // other tests can run again one by one, at the end
-	if (skipped || v.verdict == labmesh.TestXFailed) && (intruded || said) || t.of != nil && (tried || skipped && yields(v.message)) {
+	if t.of != nil && tried && junit.ShortOfMemory(v.message) {
+		c.clash(forMemory)
+	} else if (skipped || v.verdict == labmesh.TestXFailed) && (intruded || said) || t.of != nil && (tried || skipped && yields(v.message)) {
 		c.clash(forPort)
 	}
 	if v.verdict.Bad() && t.of != nil {
