@@ -230,25 +230,28 @@ func noteCompiled(a *app, task *labmesh.Spec, project *detect.Project) {
 	}
 }
 
+// gives reports whether --env names a variable.
+func (f *testFlags) gives(name string) bool {
+	return slices.ContainsFunc(f.env, func(v string) bool { return v == name || strings.HasPrefix(v, name+"=") })
+}
+
 // asHere has the suite run as the environment here would have the framework run it, but for what --env says.
 func asHere(a *app, f *testFlags, p *testPlan) error {
-	given := func(name string) bool {
-		return slices.ContainsFunc(f.env, func(v string) bool { return v == name || strings.HasPrefix(v, name+"=") })
-	}
-	if term := a.getenv("TERM"); term != "" && !given("TERM") { // libraries print colours by it, and their tests expect them
+	if term := a.getenv("TERM"); term != "" && !f.gives("TERM") { // libraries print colours by it, and their tests expect them
 		if !everywhere.MatchString(term) {
 			term = "xterm-256color"
 		}
 		f.env = append(slices.Clone(f.env), "TERM="+term)
 	}
-	if dir := p.FromRoot("."); dir != "." && !given(testDir) && (p.Framework == suiterun.Pytest || p.Framework == suiterun.Unittest) {
+	if dir := p.FromRoot("."); dir != "." && !f.gives(testDir) && (p.Framework == suiterun.Pytest || p.Framework == suiterun.Unittest) {
 		f.env = append(slices.Clone(f.env), testDir+"="+dir)
 	}
-	if p.AsksThreads && !given(suiterun.TestThreads) {
+	if p.AsksThreads && !f.gives(suiterun.TestThreads) {
 		f.env = append(slices.Clone(f.env), suiterun.TestThreads+"=")
 		a.note("labmesh: tests ask how many threads BLAS has, so each interpreter gets all cores; if that is slow: --env %s=1", suiterun.TestThreads)
 	}
-	names := slices.Concat(shaping[p.Framework], shapingAll)
+	gpusAsHere(a, f)
+	names := slices.Concat(shaping[p.Framework], shapingAll, gpuShaping)
 	for _, v := range plainValues {
 		if slices.Contains(v[1:], a.getenv(v[0])) {
 			names = append(names, v[0])
@@ -260,7 +263,7 @@ func asHere(a *app, f *testFlags, p *testPlan) error {
 			value = goWritten(a, name)
 			passed += "=" + value
 		}
-		if value == "" || given(name) || name == "PYTHONHASHSEED" && value == "random" { // it is, and one for all interpreters
+		if value == "" || f.gives(name) || name == "PYTHONHASHSEED" && value == "random" { // it is, and one for all interpreters
 			continue
 		}
 		switch rest, cut := withoutPaths(name, value, p.Root); {

@@ -45,6 +45,11 @@ func TestTheEnvironmentHereShapesTheSuite(t *testing.T) {
 		"a build server":              {suiterun.Command, "CI=true", nil, "--own", []string{"CI"}, "CI=true is set here"},
 		"a zone":                      {suiterun.Go, "TZ=Asia/Tokyo", nil, "--own", []string{"TZ"}, "TZ=Asia/Tokyo is set here"},
 		"a number of threads":         {suiterun.Pytest, "OMP_NUM_THREADS=1", nil, "--own", []string{"OMP_NUM_THREADS"}, "OMP_NUM_THREADS=1 is set here"},
+		"exact sums on a GPU":         {suiterun.Pytest, "CUBLAS_WORKSPACE_CONFIG=:4096:8", nil, "--own", []string{"CUBLAS_WORKSPACE_CONFIG"}, "is set here"},
+		"no GPU":                      {suiterun.Pytest, "CUDA_VISIBLE_DEVICES=", nil, "--own", []string{"CUDA_VISIBLE_DEVICES="}, "tests use no GPU"},
+		"JAX without one":             {suiterun.Unittest, "JAX_PLATFORMS=cpu", nil, "--own", []string{"JAX_PLATFORMS=cpu"}, "tests use no GPU"},
+		"a GPU of this machine":       {suiterun.Command, "CUDA_VISIBLE_DEVICES=1", nil, "--own", nil, "workers do not get it"},
+		"one of the workers":          {suiterun.Pytest, "CUDA_VISIBLE_DEVICES=-1", []string{"CUDA_VISIBLE_DEVICES=0"}, "--own", []string{"CUDA_VISIBLE_DEVICES=0"}, ""},
 		"Qt without a screen":         {suiterun.Pytest, "QT_QPA_PLATFORM=offscreen", nil, "--own", []string{"QT_QPA_PLATFORM"}, "is set here"},
 		"Qt on this screen":           {suiterun.Pytest, "QT_QPA_PLATFORM=wayland", nil, "--own", nil, ""},
 		"the plainest locale":         {suiterun.Pytest, "LC_ALL=C", nil, "--own", []string{"LC_ALL"}, "LC_ALL=C is set here"},
@@ -70,6 +75,17 @@ func TestTheEnvironmentHereShapesTheSuite(t *testing.T) {
 		f.env = c.env
 		if err := asHere(a, f, &p); err != nil || strings.Join(p.Args, "|") != c.args || !slices.Equal(f.env, c.want) || !strings.Contains(notes.String(), c.notes) || c.notes == "" && notes.Len() > 0 {
 			t.Errorf("%s: %v, args %q, env %q, said %q", name, err, p.Args, f.env, notes.String())
+		}
+	}
+}
+
+func TestASuiteThatAsksForAGPUSeesIt(t *testing.T) {
+	t.Parallel()
+	for _, fit := range []fitFlags{{gpus: 1}, {gpus: 0.5}, {hardware: []string{"cuda"}}, {compute: 8}} {
+		r, notes := runOf(t.TempDir(), suiterun.Pytest, map[string]string{"CUDA_VISIBLE_DEVICES": "-1", "JAX_PLATFORMS": "cpu"})
+		r.f.fit = fit
+		if must.Do(t, asHere(r.a, r.f, &r.p)); len(r.f.env) > 0 || notes.Len() > 0 {
+			t.Errorf("%+v: %q, %s", fit, r.f.env, notes)
 		}
 	}
 }

@@ -62,8 +62,7 @@ func (r *testRun) noteTools(task *labmesh.Spec) {
 // noteUnspread says how each interpreter gets a name, where the suite may call its database by one and has no -n.
 func (r *testRun) noteUnspread(read []detect.Use) {
 	at := slices.IndexFunc(read, func(v detect.Use) bool { return v.Name == "PYTEST_XDIST_WORKER" })
-	told := slices.ContainsFunc(r.f.env, func(v string) bool { return strings.HasPrefix(v, testProcesses+"=") })
-	if at >= 0 && r.p.Framework == suiterun.Pytest && !told && !r.p.settings.Spreads && r.f.shards != "1" {
+	if at >= 0 && r.p.Framework == suiterun.Pytest && !r.f.gives(testProcesses) && !r.p.settings.Spreads && r.f.shards != "1" {
 		r.a.note("labmesh: %s reads %s, and tests run at the same time without it: -- -n auto gives each interpreter its own", printable(read[at].File), read[at].Name)
 	}
 }
