@@ -18,11 +18,12 @@ import (
 
 // app is what all commands share: the streams, the environment and the global flags.
 type app struct {
-	in     io.Reader
-	out    io.Writer // results
-	err    io.Writer // everything else
-	lookup func(string) (string, bool)
-	now    func() time.Time
+	in      io.Reader
+	out     io.Writer // results
+	err     io.Writer // everything else
+	lookup  func(string) (string, bool)
+	environ func() []string // for the names that lookup may know
+	now     func() time.Time
 
 	addr, key, dataDir string
 	json, noColor      bool
@@ -32,7 +33,7 @@ type app struct {
 }
 
 func newApp(in io.Reader, out, errw io.Writer, lookup func(string) (string, bool)) *app {
-	return &app{in: in, out: &lockedWriter{w: out}, err: &lockedWriter{w: errw}, lookup: lookup, now: time.Now}
+	return &app{in: in, out: &lockedWriter{w: out}, err: &lockedWriter{w: errw}, lookup: lookup, environ: os.Environ, now: time.Now}
 }
 
 // lockedWriter lets several goroutines write to one stream, a whole write at a time.

@@ -251,7 +251,7 @@ func asHere(a *app, f *testFlags, p *testPlan) error {
 		a.note("labmesh: tests ask how many threads BLAS has, so each interpreter gets all cores; if that is slow: --env %s=1", suiterun.TestThreads)
 	}
 	gpusAsHere(a, f)
-	names := slices.Concat(shaping[p.Framework], shapingAll, gpuShaping)
+	names := slices.Concat(shaping[p.Framework], shapingAll, gpuShaping, switches(a))
 	for _, v := range plainValues {
 		if slices.Contains(v[1:], a.getenv(v[0])) {
 			names = append(names, v[0])

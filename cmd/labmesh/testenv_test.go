@@ -50,6 +50,12 @@ func TestTheEnvironmentHereShapesTheSuite(t *testing.T) {
 		"JAX without one":             {suiterun.Unittest, "JAX_PLATFORMS=cpu", nil, "--own", []string{"JAX_PLATFORMS=cpu"}, "tests use no GPU"},
 		"a GPU of this machine":       {suiterun.Command, "CUDA_VISIBLE_DEVICES=1", nil, "--own", nil, "workers do not get it"},
 		"one of the workers":          {suiterun.Pytest, "CUDA_VISIBLE_DEVICES=-1", []string{"CUDA_VISIBLE_DEVICES=0"}, "--own", []string{"CUDA_VISIBLE_DEVICES=0"}, ""},
+		"slow tests":                  {suiterun.Pytest, "RUN_SLOW=1", nil, "--own", []string{"RUN_SLOW"}, "RUN_SLOW=1 is set here"},
+		"those of a library":          {suiterun.Unittest, "PYTORCH_TEST_WITH_SLOW=True", nil, "--own", []string{"PYTORCH_TEST_WITH_SLOW"}, "is set here"},
+		"a switch that is known":      {suiterun.Command, "AUTHOR_TESTING=1", nil, "--own", []string{"AUTHOR_TESTING"}, "is set here"},
+		"more than a switch":          {suiterun.Go, "TEST_DATABASE=postgres://u:pw@db", nil, "--own", nil, ""},
+		"a switch of other things":    {suiterun.Go, "LATEST_ONLY=1", nil, "--own", nil, ""},
+		"one that only nodes set":     {suiterun.Go, "LABMESH_TEST_BROWSER=1", nil, "--own", nil, ""},
 		"Qt without a screen":         {suiterun.Pytest, "QT_QPA_PLATFORM=offscreen", nil, "--own", []string{"QT_QPA_PLATFORM"}, "is set here"},
 		"Qt on this screen":           {suiterun.Pytest, "QT_QPA_PLATFORM=wayland", nil, "--own", nil, ""},
 		"the plainest locale":         {suiterun.Pytest, "LC_ALL=C", nil, "--own", []string{"LC_ALL"}, "LC_ALL=C is set here"},
@@ -71,6 +77,7 @@ func TestTheEnvironmentHereShapesTheSuite(t *testing.T) {
 			}
 			return "", false
 		})
+		a.environ = func() []string { return []string{c.here} }
 		f, p := &testFlags{}, testPlan{Suite: detect.Suite{Framework: c.framework, Root: "/home/u/p", Args: []string{"--own"}}}
 		f.env = c.env
 		if err := asHere(a, f, &p); err != nil || strings.Join(p.Args, "|") != c.args || !slices.Equal(f.env, c.want) || !strings.Contains(notes.String(), c.notes) || c.notes == "" && notes.Len() > 0 {

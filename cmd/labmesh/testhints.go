@@ -73,12 +73,17 @@ func (h *hinter) of(message string) []string {
 			break
 		}
 	}
+	return h.fresh(append(all, h.variables(message)...))
+}
+
+// variables are those that a message mentions, and that stayed here.
+func (h *hinter) variables(message string) (lines []string) {
 	for _, name := range variableWord.FindAllString(message, -1) {
 		if h.stays != nil && h.stays(name) {
-			all = append(all, bringVariable(name))
+			lines = append(lines, bringVariable(name))
 		}
 	}
-	return h.fresh(all)
+	return lines
 }
 
 // fresh are those of some hints that have not been given yet.
@@ -91,7 +96,7 @@ func (h *hinter) fresh(all []string) (lines []string) {
 	return lines
 }
 
-// ofSkips are hints for tests that may run here, and that the workers skipped for a file or a program.
+// ofSkips are hints for tests that may run here, and that the workers skipped for a file, a program or a variable.
 func (h *hinter) ofSkips(results []suite.Result) (lines []string) {
 	reasons := map[string]bool{}
 	for i := range results {
@@ -106,7 +111,7 @@ func (h *hinter) ofSkips(results []suite.Result) (lines []string) {
 		if reasons[why] = true; len(reasons) > failuresRead || len(lines) >= leftShown {
 			break
 		}
-		for _, line := range h.fresh(slices.Concat(h.unsent(why), h.has.lacked(skippedFor, why), h.ofParameters(why))) {
+		for _, line := range h.fresh(slices.Concat(h.unsent(why), h.has.lacked(skippedFor, why), h.variables(why), h.ofParameters(why))) {
 			lines = append(lines, printable(r.Case.ID)+" was skipped: "+line)
 		}
 	}

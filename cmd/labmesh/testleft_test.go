@@ -130,10 +130,11 @@ func TestASkipForWhatThisMachineHasGetsAHint(t *testing.T) {
 		"could not import 'torch': No module named 'torch'": "--requirements", "requires torch": "--requirements", "m.pt is missing": "--include m.pt",
 		`exec: "dot": executable file not found in $PATH`: "PATH", "`dot` binary is not installed": "PATH",
 		"No module named 'dot'": "", "requires torch 3 or later": "", "file not found": "", "requires postgres": "", "No module named 'torch.xla'": "",
-		"got empty parameter set for (f)": "--include m.pt",
+		"got empty parameter set for (f)": "--include m.pt", "RIG_URL is not set": "--env RIG_URL", "LAB_URL is not set": "",
 	} {
 		skipped := suite.Result{Verdict: labmesh.TestSkipped, Runs: []suite.Run{{TestCase: labmesh.TestCase{Message: why}}}}
 		h := hinter{ship: &shipping{root: root, leftOut: []string{".cache/", "dist/", "m.pt"}}, here: root, has: equipment{programs: []string{root + "/bin"}, modules: []string{root + "/site"}, there: []string{"postgres"}}}
+		h.stays = func(name string) bool { return name == "RIG_URL" }
 		got := h.ofSkips([]suite.Result{skipped, skipped})
 		if len(got) != min(len(want), 1) || !strings.Contains(strings.Join(got, ""), want) {
 			t.Errorf("%s: %q", why, got)

@@ -18,7 +18,23 @@ var (
 	ofMachine    = regexp.MustCompile(`^((OLD)?PWD|TE?MP(DIR)?|TERM|SHLVL|HOSTNAME|LANGUAGE|COLUMNS|LINES|(XDG|LC|SSH|LABMESH|PYTEST_XDIST)_.*|PYTEST_(ADDOPTS|CURRENT_TEST|VERSION))$`)
 	variableWord = regexp.MustCompile(`\b[A-Z][A-Z0-9_]{2,}\b`)
 	secretName   = regexp.MustCompile(`TOKEN|SECRET|PASSW|KEY$`)
+
+	switchName  = regexp.MustCompile(`^((RUN|SKIP)_\w+|(\w+_)?(TEST(S|ING)?|X?SLOW)(_\w+)?)$`)
+	switchValue = regexp.MustCompile(`^(?i:[01]|true|false|yes|no|on|off)$`)
 )
+
+// switches are the variables here that seem to turn tests on or off, as RUN_SLOW=1 does. Often a library reads them, and no file of
+// the project has their name. Such a value is no secret, and means the same on all machines.
+func switches(a *app) (names []string) {
+	for _, v := range a.environ() {
+		name, _, _ := strings.Cut(v, "=")
+		if switchName.MatchString(name) && switchValue.MatchString(a.getenv(name)) && !ofMachine.MatchString(name) && !strings.HasPrefix(name, "MESH_TEST_") {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
 
 // staysHere reports whether a variable is set here, and the tasks of a suite do not get it.
 func staysHere(a *app, task *labmesh.Spec, name string) bool {
