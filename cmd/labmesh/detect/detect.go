@@ -248,7 +248,7 @@ func isForUnittest(path string) bool {
 	name := filepath.Base(path)
 	if name == "__init__.py" {
 		text := head(path)
-		return loadsTests(text) || bytes.Contains(text, []byte("TestCase")) && caseClass.Match(text) && testMethod.Match(text)
+		return loadsTests(text) || bytes.Contains(text, []byte("TestCase")) && caseClass.Match(text) && testMethod.Match(text) || importsCases(path)
 	}
 	return strings.HasPrefix(name, "test") && strings.HasSuffix(name, ".py") && !isPythonTest(name) && (hasCases(path) || gathers(path) == suiterun.Unittest)
 }

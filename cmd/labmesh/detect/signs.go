@@ -129,6 +129,19 @@ func gathers(path string) (framework suiterun.Framework) {
 	return framework
 }
 
+// importsCases reports whether a file is the __init__.py of a package of tests, and takes cases of unittest from modules that are not
+// called like tests. Nothing else leads to these.
+func importsCases(path string) bool {
+	dir := filepath.Dir(path)
+	if filepath.Base(path) != "__init__.py" || !strings.HasSuffix(strings.TrimSuffix(filepath.Base(dir), "s"), "test") {
+		return false
+	}
+	return slices.ContainsFunc(importsFrom.FindAllSubmatch(head(path), -1), func(from [][]byte) bool {
+		file := sourceFile(dir, string(from[1]))
+		return !isPythonTest(filepath.Base(file)) && testsNamed(head(file), importedNames(from[2])) == suiterun.Unittest
+	})
+}
+
 // testsNamed is the framework of the tests that some names of a module stand for; "" where they are no tests.
 func testsNamed(text []byte, names []string) suiterun.Framework {
 	if !bytes.Contains(text, []byte("def test")) {

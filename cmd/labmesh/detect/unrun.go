@@ -40,7 +40,7 @@ func forUnittestAlone(t target) string {
 	}
 	for file := range testFiles(t.abs, testFilesLooked) {
 		if alone := isForUnittest(file); alone || isPythonTest(filepath.Base(file)) {
-			if text := head(file); loadsTests(text) || alone && filepath.Base(file) != "__init__.py" && testMethod.Match(text) { // most classes in there are bases
+			if text := head(file); loadsTests(text) || importsCases(file) || alone && filepath.Base(file) != "__init__.py" && testMethod.Match(text) { // most classes in there are bases
 				return file
 			}
 		}
