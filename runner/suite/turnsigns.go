@@ -96,7 +96,13 @@ var (
 	// notOfMachine is such a reason where a test compares the words, or a program has come to a bound of its own.
 	notOfMachine = regexp.MustCompile(`(?i)^assert|\bheap\b|\bexpected\b|\bwant\b`)
 	// noDeviceMemory is what libraries print where a GPU has none. JAX and TensorFlow take most of it at their start, and the next cannot even begin.
-	noDeviceMemory = regexp.MustCompile(`CUDA_ERROR_OUT_OF_MEMORY|OOM when allocating|CU(BLAS|DNN)_STATUS_(ALLOC_FAILED|NOT_INITIALIZED)|DNN library initialization failed`)
+	// Those of NVIDIA then often blame themselves.
+	noDeviceMemory = []string{
+		"CUDA_ERROR_OUT_OF_MEMORY", "OOM when allocating", "Failed to allocate memory for requested buffer", "less than desired GPU memory utilization",
+		"_STATUS_ALLOC_FAILED", "CUBLAS_STATUS_NOT_INITIALIZED", "Blas GEMM launch failed",
+		"CUDNN_STATUS_NOT_INITIALIZED", "DNN library initialization failed", "Fail to find the dnn implementation",
+		"solverDnCreate", "CUFFT_ALLOC_FAILED", "CUFFT_INTERNAL_ERROR",
+	}
 )
 
 // killed reports whether a test seems to tell of a process that has got SIGKILL.
@@ -117,7 +123,7 @@ func lacksMemory(message string, kills int) string {
 		reason = junit.Reason(message)
 	}
 	switch said := noMemory.MatchString(reason) && !notOfMachine.MatchString(reason); {
-	case said && ofDevice.MatchString(reason), noDeviceMemory.MatchString(message):
+	case said && ofDevice.MatchString(reason), containsAny(message, noDeviceMemory...):
 		return deviceMemoryNote
 	case said, killed(message) && oomKills() > kills:
 		return memoryNote
