@@ -20,7 +20,11 @@ func Benchmarks(found func(context.Context) []engines.Found, m bench.Machine) Op
 
 // Run runs a benchmark task.
 func (b *Benchmark) Run(ctx context.Context, a worker.Attempt) labmesh.Outcome {
-	o, err := bench.Run(ctx, bench.Host{Launcher: b.launcher, Engines: b.launcher.engines, Machine: b.launcher.machine}, a)
+	host := bench.Host{Launcher: b.launcher, Engines: b.launcher.engines, Machine: b.launcher.machine}
+	if d := b.launcher.devices; d != nil {
+		host.Devices = d.all()
+	}
+	o, err := bench.Run(ctx, host, a)
 	if err != nil {
 		return fault(err)
 	}

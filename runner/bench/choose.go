@@ -19,6 +19,7 @@ var order = []string{bench.EngineTorch, bench.EngineONNX, bench.EngineBuiltIn}
 
 const (
 	classCUDA = "cuda"
+	classROCm = "rocm"
 	// memorySlack is what drivers keep of the memory of a device: engines see less of it
 	// than the worker says that there is.
 	memorySlack = 1.03
@@ -33,16 +34,48 @@ type choice struct {
 }
 
 // onGranted has a config that names no particular device mean the one that the task was granted.
-func onGranted(c bench.Config, g *labmesh.Grant) bench.Config {
+func onGranted(c bench.Config, g *labmesh.Grant, machine []labmesh.Device) bench.Config {
 	if g == nil || len(g.Devices) != 1 || c.DeviceUUID != "" || strings.Contains(c.Device, ":") {
 		return c
 	}
 	if id := g.Devices[0]; strings.Contains(id, ":") {
-		c.Device = id
+		c.Device = counted(id, machine)
 	} else {
 		c.DeviceUUID = id
 	}
 	return c
+}
+
+// counted is an id such as rocm:2 as engines count, which do not see the devices that are only present.
+func counted(id string, machine []labmesh.Device) string {
+	at := slices.IndexFunc(machine, func(d labmesh.Device) bool { return d.Is(id) })
+	if at < 0 {
+		return id
+	}
+	class, index := machine[at].Class, machine[at].Index
+	for i := range machine[:at] {
+		if d := &machine[i]; d.Class == class && !d.Answers() {
+			index--
+		}
+	}
+	return class + ":" + strconv.Itoa(max(index, 0))
+}
+
+// withUUID lets engines that know devices by their numbers alone, as ONNX Runtime does, use the one of the machine with this UUID.
+// Their runner is shown no other, see [environment].
+func withUUID(there []engines.Found, machine []labmesh.Device, uuid string) []engines.Found {
+	at := slices.IndexFunc(machine, func(d labmesh.Device) bool { return d.UUID != "" && sameUUID(d.UUID, uuid) && d.Runs() })
+	if at < 0 {
+		return there
+	}
+	d := &machine[at]
+	there = slices.Clone(there)
+	for i, e := range there {
+		if slices.ContainsFunc(e.Devices, func(ran bench.Device) bool { return ran.Class == d.Class && ran.UUID == "" }) {
+			there[i].Devices = append(slices.Clip(e.Devices), bench.Device{Class: d.Class, Index: d.Index, UUID: d.UUID, Name: d.Name, MemoryGB: d.MemoryGB, Compute: d.Compute})
+		}
+	}
+	return there
 }
 
 // choose finds the engine and the device for a config. What it refuses says what there is.
@@ -206,13 +239,18 @@ func less(a, b string) bool {
 	return a1 < b1 || a1 == b1 && a2 < b2
 }
 
-// visible is the value of CUDA_VISIBLE_DEVICES by which a runner sees d alone, "" for all.
-func visible(d bench.Device) string {
-	switch {
-	case d.Class != classCUDA || d.UUID == "":
-		return ""
-	case strings.HasPrefix(d.UUID, "GPU-") || strings.HasPrefix(d.UUID, "MIG-"):
-		return d.UUID
+// visible are the variables by which a runner sees d alone; without any it sees all.
+func visible(d bench.Device) []string {
+	uuid := d.UUID
+	if !strings.HasPrefix(uuid, "GPU-") && !strings.HasPrefix(uuid, "MIG-") {
+		uuid = "GPU-" + uuid
 	}
-	return "GPU-" + d.UUID
+	switch {
+	case d.UUID == "":
+	case d.Class == classCUDA:
+		return []string{"CUDA_VISIBLE_DEVICES=" + uuid}
+	case d.Class == classROCm:
+		return []string{"ROCR_VISIBLE_DEVICES=" + uuid, "HIP_VISIBLE_DEVICES=0"}
+	}
+	return nil
 }

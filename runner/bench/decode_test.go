@@ -244,7 +244,8 @@ func TestDevicesAreNamedToTheRunner(t *testing.T) {
 		{bench.Device{Class: "cuda", Index: 2, UUID: "GPU-x"}, true, "cuda", "CUDA_VISIBLE_DEVICES=GPU-x"},
 		{bench.Device{Class: "cuda", UUID: "x"}, false, "cuda", "CUDA_VISIBLE_DEVICES=GPU-x"},
 		{bench.Device{Class: "cuda", UUID: "MIG-x"}, false, "cuda", "CUDA_VISIBLE_DEVICES=MIG-x"},
-		{bench.Device{Class: "rocm", Index: 1, UUID: "u"}, true, "rocm:1", ""},
+		{bench.Device{Class: "rocm", Index: 1, UUID: "GPU-ff"}, true, "rocm", "ROCR_VISIBLE_DEVICES=GPU-ff"},
+		{bench.Device{Class: "rocm", Index: 1}, true, "rocm:1", ""},
 	} {
 		a := &arm{conf: bench.Config{Threads: 3}, choice: choice{device: c.device, index: c.index}}
 		env := environment(a)

@@ -94,8 +94,16 @@ func (f *fake) run() int {
 		f.say(bench.EventFatal, bench.Event{Code: "unknown_model", Message: "there is no such model"})
 		return 1
 	}
+	class, name := "cpu", "made up"
+	switch f.mode {
+	case "elsewhere":
+		class = "tpu"
+	case "numbered": // it knows devices by their numbers alone
+		class, _, _ = strings.Cut(f.spec.Device, ":")
+		name = ""
+	}
 	f.say(bench.EventModel, bench.Event{Name: f.spec.Model, Source: "builtin", Weights: "random", Params: 10, FLOPs: 1e6, LoadS: new(0.5),
-		Requested: f.spec.Precision, Effective: "fp32", DeviceClass: map[bool]string{true: "tpu", false: "cpu"}[f.mode == "elsewhere"], DeviceName: "made up", Notes: []string{"all of it is\nmade up"}, Threads: max(f.spec.Threads, 1)})
+		Requested: f.spec.Precision, Effective: "fp32", DeviceClass: class, DeviceName: name, Notes: []string{"all of it is\nmade up"}, Threads: max(f.spec.Threads, 1)})
 	if f.mode == "nomem" {
 		f.say(bench.EventFatal, bench.Event{Code: "out_of_memory", Message: "the model does not fit"})
 		return 1

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"time"
 
+	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/bench"
 	"github.com/labmesh/labmesh/machine/engines"
 	"github.com/labmesh/labmesh/process"
@@ -16,6 +17,7 @@ type Host struct {
 	Launcher Launcher
 	Engines  func(context.Context) []engines.Found // those of this machine; nil for none but a task's own
 	Machine  Machine                               // nil where nobody can tell whether the machine is quiet
+	Devices  []labmesh.Device                      // of this machine, as their drivers know them
 }
 
 // Launcher starts programs for attempts.

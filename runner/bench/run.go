@@ -73,7 +73,8 @@ func (r *run) prepare(ctx context.Context) error {
 		confs = append(confs, b)
 	}
 	for i, c := range confs {
-		ch, refused := choose(onGranted(c, r.a.Task.Grant), r.a.Task.Spec.Requirements, there)
+		placed := onGranted(c, r.a.Task.Grant, r.h.Devices)
+		ch, refused := choose(placed, r.a.Task.Spec.Requirements, withUUID(there, r.h.Devices, placed.DeviceUUID))
 		if refused == nil {
 			_, refused = modelFile(c, r.a.Work())
 		}

@@ -91,14 +91,19 @@ func (s *shelf) Keep(_ context.Context, _ string, _ []string, extra string, _ ti
 
 func open(t *testing.T, m bench.Machine, found ...engines.Found) *lab {
 	t.Helper()
-	return openIn(t, t.TempDir(), process.Config{}, m, found...)
+	return openIn(t, t.TempDir(), process.Config{}, measured(m, found...))
 }
 
-func openIn(t *testing.T, dir string, cfg process.Config, m bench.Machine, found ...engines.Found) *lab {
+// measured has benchmarks run on a machine with these engines.
+func measured(m bench.Machine, found ...engines.Found) runner.Option {
+	return runner.Benchmarks(func(context.Context) []engines.Found { return found }, m)
+}
+
+func openIn(t *testing.T, dir string, cfg process.Config, options ...runner.Option) *lab {
 	t.Helper()
 	cfg.Dir, cfg.Grace = filepath.Join(dir, "running"), 300*time.Millisecond
 	host := must.Get(process.Open(t.Context(), cfg))(t)
-	runners, err := runner.New(host, os.Environ(), runner.Benchmarks(func(context.Context) []engines.Found { return found }, m))
+	runners, err := runner.New(host, os.Environ(), options...)
 	must.Do(t, err)
 	l := &lab{t: t, desk: &workertest.Desk{}, host: host, files: &shelf{kept: map[string][]byte{}}}
 	l.w, err = worker.Open(t.Context(), worker.Config{Worker: "w1", Dir: filepath.Join(dir, "attempts"), Slots: 1, Desk: l.desk, Runners: runners, Files: l.files, Floor: 1, Programs: host})
@@ -374,6 +379,30 @@ func TestRunnerKilledForMemoryCostsOneBatchSize(t *testing.T) {
 	}
 }
 
+func TestAnEngineThatKnowsNoUUIDsRunsOnTheGrantedGPU(t *testing.T) {
+	t.Parallel()
+	machine := []labmesh.Device{
+		{Class: "cuda", UUID: "GPU-a", Name: "T4", Level: labmesh.DeviceUsable}, {Class: "cuda", Index: 1, UUID: "GPU-b", Name: "H100", Level: labmesh.DeviceUsable},
+		{Class: "rocm", Level: labmesh.DevicePresent}, {Class: "rocm", Index: 1, Level: labmesh.DeviceUsable},
+	}
+	engine := engines.Found{
+		Engine: labmesh.Engine{Name: benches.EngineTorch}, Command: []string{os.Args[0], fakeArg, "numbered"},
+		Devices: []benches.Device{{Class: "cuda"}, {Class: "cuda", Index: 1}, {Class: "rocm", Name: "Radeon"}},
+	}
+	l := openIn(t, t.TempDir(), process.Config{}, measured(quiet{}, engine), runner.Devices(func() []labmesh.Device { return machine }))
+	for _, c := range []struct{ class, granted, name, uuid string }{{"cuda", "GPU-b", "H100", "GPU-b"}, {"rocm", "rocm:1", "Radeon", ""}} {
+		task := l.task("numbered", `"model":"mlp","runner":null,"batch_sizes":[1]`)
+		task.Spec.Requirements.Hardware, task.Grant = []string{c.class}, &labmesh.Grant{Devices: []string{c.granted}}
+		o, rows := l.run(task)
+		if statuses(rows) != "1:ok" {
+			t.Fatalf("%s: %+v", c.granted, o)
+		}
+		if w := rows[0].Work; w.DeviceName != c.name || w.DeviceUUID != c.uuid || !strings.Contains(string(rows[0].Env), `"cuda":"`+c.uuid+`"`) {
+			t.Errorf("%s: on %q, %q, with %s", c.granted, w.DeviceName, w.DeviceUUID, rows[0].Env)
+		}
+	}
+}
+
 func TestComparisonOnOneMachineAlternates(t *testing.T) {
 	t.Parallel()
 	l := open(t, quiet{})
@@ -446,7 +475,7 @@ func TestNodeThatStopsLosesTheBenchmark(t *testing.T) {
 	for name, cfg := range map[string]process.Config{"without a keeper": {}, "with a keeper": {Keeper: []string{os.Args[0], "keeper"}, Window: 10 * time.Second}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			l := openIn(t, t.TempDir(), cfg, quiet{})
+			l := openIn(t, t.TempDir(), cfg, measured(quiet{}))
 			task := l.task("slow", `"batch_sizes":[1],"iterations":1000`)
 			l.desk.Put(task)
 			l.await(func() bool { return strings.Contains(l.log(task.ID, output.Stdout), "batch 1: ") })

@@ -51,7 +51,7 @@ func specOf(a *arm, batches []int, file string) bench.Spec {
 		Iterations: c.Iterations, MinSeconds: c.MinSeconds, MaxSeconds: c.MaxSeconds, WarmupIterations: c.WarmupIterations, WarmupSeconds: c.WarmupSeconds,
 		Threads: c.Threads, Seed: c.Seed, Compile: c.Compile, TF32: c.TF32,
 	}
-	if visible(a.device) == "" && (a.index || a.device.Index > 0) {
+	if visible(a.device) == nil && (a.index || a.device.Index > 0) {
 		s.Device = fmt.Sprintf("%s:%d", a.device.Class, a.device.Index)
 	}
 	return s
@@ -75,10 +75,7 @@ func environment(a *arm) []string {
 			env = append(env, name+"="+strconv.Itoa(n))
 		}
 	}
-	if v := visible(a.device); v != "" {
-		env = append(env, "CUDA_VISIBLE_DEVICES="+v)
-	}
-	return env
+	return append(env, visible(a.device)...)
 }
 
 // modelFile is the path of a model that is a file of the bundle unpacked in dir, "" for any other.
