@@ -34,13 +34,13 @@ const (
 
 // inherited lists, sorted, the variables of the node's environment that tasks see.
 var inherited = []string{
-	"ALL_PROXY", "CARGO_HOME", "CC", "CGO_ENABLED", "CMAKE_PREFIX_PATH", "CONDA_PREFIX", "CPATH", "CPLUS_INCLUDE_PATH", "CUDA_HOME",
-	"CUDA_PATH", "CUDA_VISIBLE_DEVICES", "CXX", "C_INCLUDE_PATH", "FC", "GOCACHE", "GOENV", "GOFLAGS", "GOMODCACHE", "GONOSUMDB",
-	"GOPATH", "GOPRIVATE", "GOPROXY", "GOROOT", "GOSUMDB", "GOTOOLCHAIN", "HF_HOME", "HOME", "HTTPS_PROXY", "HTTP_PROXY",
+	"ALL_PROXY", "CARGO_HOME", "CC", "CGO_ENABLED", "CMAKE_PREFIX_PATH", "CONDA_PREFIX", "CPATH", "CPLUS_INCLUDE_PATH", "CUDA_DEVICE_ORDER",
+	"CUDA_HOME", "CUDA_PATH", "CUDA_VISIBLE_DEVICES", "CXX", "C_INCLUDE_PATH", "FC", "GOCACHE", "GOENV", "GOFLAGS", "GOMODCACHE", "GONOSUMDB",
+	"GOPATH", "GOPRIVATE", "GOPROXY", "GOROOT", "GOSUMDB", "GOTOOLCHAIN", "HF_HOME", "HIP_VISIBLE_DEVICES", "HOME", "HTTPS_PROXY", "HTTP_PROXY",
 	"JAVA_HOME", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "LIBRARY_PATH", "LOGNAME", "NODE_PATH", "NO_PROXY", "NVIDIA_VISIBLE_DEVICES",
 	"PATH", "PIP_INDEX_URL", "PKG_CONFIG_PATH", "PYENV_ROOT", "PYENV_VERSION", "PYTHONNOUSERSITE", "PYTHONPATH", "PYTHONUSERBASE",
-	"REQUESTS_CA_BUNDLE", "RUSTUP_HOME", "SHELL", "SSL_CERT_DIR", "SSL_CERT_FILE", "TZ", "USER", "VIRTUAL_ENV", "XDG_CACHE_HOME",
-	"all_proxy", "http_proxy", "https_proxy", "no_proxy", "npm_config_cache",
+	"REQUESTS_CA_BUNDLE", "ROCR_VISIBLE_DEVICES", "RUSTUP_HOME", "SHELL", "SSL_CERT_DIR", "SSL_CERT_FILE", "TZ", "USER", "VIRTUAL_ENV",
+	"XDG_CACHE_HOME", "all_proxy", "http_proxy", "https_proxy", "no_proxy", "npm_config_cache",
 }
 
 // installing matches more variables that programs see which install something for tasks: where packages come from.

@@ -46,6 +46,9 @@ func accelerators(ctx context.Context, cfg Config) (all []found, gpu gpuReport) 
 		devices, why := look.at()
 		all = append(all, found{look.class, devices, why})
 	}
+	for i := range all {
+		all[i].hide(cfg.Environ)
+	}
 	return append(all,
 		found{classQNN, nil, noQNN(cfg)},
 		found{classWebGPU, nil, "labmesh has no engine for WebGPU: it is found in browsers, and a browser may compute without a GPU and not say so"},

@@ -70,6 +70,7 @@ func enter(c *labmesh.Capabilities, engine string, ran bench.Device) {
 // engine has claimed under another index is meant.
 func match(devices []labmesh.Device, ran bench.Device) *labmesh.Device {
 	var same, other *labmesh.Device
+	unseen := 0 // so many before d the engine does not count
 	for i := range devices {
 		d := &devices[i]
 		switch {
@@ -78,7 +79,9 @@ func match(devices []labmesh.Device, ran bench.Device) *labmesh.Device {
 			if sameUUID(d.UUID, ran.UUID) {
 				return d
 			}
-		case d.Index == ran.Index && (d.Name == "" || ran.Name == "" || d.Name == ran.Name || !named(d)):
+		case isHidden(d):
+			unseen++
+		case d.Index-unseen == ran.Index && (d.Name == "" || ran.Name == "" || d.Name == ran.Name || !named(d)):
 			same = d
 		case d.Name == ran.Name && other == nil && len(d.Engines) == 0:
 			other = d
