@@ -312,6 +312,34 @@ func TestProbe(t *testing.T) {
 	}
 }
 
+// twoGPUs has the runner ask a mock of torch with two GPUs, of which the environment names the beginnings of the UUIDs.
+const twoGPUs = `
+import os, sys
+from types import SimpleNamespace as Has
+from unittest import mock
+
+os.environ["CUDA_VISIBLE_DEVICES"] = "GPU-a,GPU-b"
+torch = sys.modules["torch"] = mock.MagicMock(__version__="2.9", version=Has(cuda="13", hip=None), device=lambda kind, index=None: Has(type=kind, index=index))
+torch.cuda.device_count.return_value = 2
+torch.cuda.get_device_properties = lambda d: Has(name="T4", total_memory=1, major=7, minor=5, uuid=["a0", "b1"][d.index])
+from labmesh_bench import torch_engine
+
+torch_engine.run_kernel = torch_engine.Work = mock.Mock()
+engine = torch_engine.Engine(None)
+print([d["uuid"] for d in engine.devices()[0] if d["class"] == "cuda"])
+engine.load(Has(device="cuda:1", device_uuid="", source="auto"))
+print([call.args[0].index for call in torch.cuda.set_device.call_args_list])
+`
+
+func TestGPUsHaveTheirWholeUUIDsAndTheMeasuredOneIsCurrent(t *testing.T) {
+	t.Parallel()
+	cmd := exec.CommandContext(t.Context(), python(t), "-B", "-c", twoGPUs)
+	cmd.Dir = filepath.Dir(script(t))
+	if out, err := cmd.CombinedOutput(); err != nil || string(out) != "['GPU-a0', 'GPU-b1']\n[1]\n" {
+		t.Errorf("%v: %s", err, out)
+	}
+}
+
 func TestONNXRuntime(t *testing.T) {
 	t.Parallel()
 	if withONNX() == "" {

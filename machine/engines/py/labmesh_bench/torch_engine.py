@@ -74,6 +74,8 @@ class Engine:
         """Makes the model of spec ready on its device."""
         device = choose_device(spec)
         try:
+            if device.type == "cuda":
+                torch.cuda.set_device(device)  # events wait for the current one, and would end an iteration on another too early
             run_kernel(device)
         except Exception as problem:
             raise wire.Fatal("no_device", "%s does not run a kernel: %s" % (device, wire.short(problem)))
@@ -145,11 +147,10 @@ def uuid_of(properties, index):
     """The UUID of a GPU as its driver says it, or None where this torch does not tell."""
     uuid = getattr(properties, "uuid", None)
     visible = os.environ.get("CUDA_VISIBLE_DEVICES", "").split(",")
-    if index < len(visible) and visible[index].startswith(("GPU-", "MIG-")):
-        return visible[index]
-    if uuid is None or gpu_class() != "cuda":
-        return None
-    return "GPU-%s" % uuid
+    told = "GPU-%s" % uuid if uuid is not None and gpu_class() == "cuda" else None
+    if index < len(visible) and visible[index].startswith(("GPU-", "MIG-")) and not (told or "").startswith(visible[index]):
+        return visible[index]  # else it may be only the beginning of one
+    return told
 
 
 def describe(device):
