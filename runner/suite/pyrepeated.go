@@ -1,0 +1,110 @@
+package suite
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// A test that runs once for each parameter may compare its runs: that no name comes twice, that all backends give what the first
+// has, that an error shrinks with the step. Or a tear-down does. Each interpreter would compare only its own runs.
+
+// pyExpanded is what parameterized and ddt add to a name.
+var pyExpanded = regexp.MustCompile(`_\d+(_.*)?$`)
+
+// runsOf counts, for each file, the cases that a function of each name has.
+func runsOf(list []collected) map[string]map[string]int {
+	runs := map[string]map[string]int{}
+	for _, one := range list {
+		if runs[one.File] == nil {
+			runs[one.File] = map[string]int{}
+		}
+		name := one.Name[strings.LastIndexAny(one.Name, ":.")+1:]
+		runs[one.File][name]++
+		if one.Params != "" {
+			continue
+		}
+		if at := pyExpanded.FindStringIndex(name); at != nil {
+			runs[one.File][name[:at[0]]]++
+		}
+	}
+	return runs
+}
+
+// comparesRuns reports whether a function that runs for several cases checks a variable in which it has kept something.
+func (p *pyFile) comparesRuns(runs map[string]int) bool {
+	defined, called := map[string]int{}, map[*pyFunction]int{}
+	for _, f := range p.functions {
+		defined[f.name]++
+	}
+	for _, test := range p.functions {
+		if !strings.HasPrefix(test.name, "test") {
+			continue
+		}
+		for _, f := range append(p.helpersOf(test), test) {
+			before := called[f]
+			if called[f] += max((runs[test.name]+defined[test.name]-1)/defined[test.name], 1); before < 2 && called[f] >= 2 && p.checksKept(f) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// checksKept reports whether a function reads a variable in which an earlier call of it has left something.
+func (p *pyFile) checksKept(f *pyFunction) bool {
+	return slices.ContainsFunc(p.keptBy(f), func(name string) bool { return f.readsEarlier(name) && !p.resets(name) })
+}
+
+// keptBy are the variables that a function leaves changed.
+func (p *pyFile) keptBy(f *pyFunction) (kept []string) {
+	for name, stays := range p.setsOnce(f) {
+		if stays {
+			kept = append(kept, name)
+		}
+	}
+	slices.Sort(kept)
+	return kept[:min(len(kept), pyLeftMax)]
+}
+
+// checksAfterTests reports whether a function that runs after several tests asserts something of a variable which they have filled.
+func (p *pyFile) checksAfterTests(down *pyFunction) bool {
+	lines, yielded := down.lines, ""
+	if at := slices.IndexFunc(lines, func(line string) bool { return strings.HasPrefix(line, "yield") }); at >= 0 && p.shared[down.name] {
+		lines, yielded = lines[at+1:], strings.TrimSpace(strings.TrimPrefix(lines[at], "yield"))
+	} else if !pyDown.MatchString(down.name) {
+		return false
+	}
+	text := strings.Join(lines, "\n")
+	return containsAny(text, "assert", "fail(", "raise ") && slices.ContainsFunc(p.functions, func(test *pyFunction) bool {
+		return strings.HasPrefix(test.name, "test") && slices.ContainsFunc(p.keptBy(test), func(name string) bool {
+			if variable, _ := firstWord(name); variable == down.name {
+				name = yielded
+			}
+			return pyNames(text, name)
+		})
+	})
+}
+
+// readsEarlier reports whether a function reads a variable that it has not replaced by then, unless under a condition.
+func (f *pyFunction) readsEarlier(name string) bool {
+	conditional := false
+	for _, line := range f.lines {
+		conditional = conditional || strings.HasPrefix(line, "if ")
+		if !pyNames(line, name) || strings.HasPrefix(line, "global ") {
+			continue
+		}
+		target, value, assigns := strings.Cut(line, " = ")
+		switch {
+		case !assigns || !strings.HasSuffix(target, name):
+			if pyNames(line[max(len(pySets.FindString(line))-1, 0):], name) {
+				return true
+			}
+		case pyNames(value, name):
+			return true
+		case !conditional:
+			return false
+		}
+	}
+	return false
+}
