@@ -67,6 +67,7 @@ type goState struct {
 	declared map[string]bool  // variables of the test files
 	uses     map[string]goUse // by function
 	tests    []string         // so far
+	atEnd    []string         // see [checkedAtEnd]
 	skips    bool             // one of them skips itself for want of an earlier one
 	parallel int              // of them run beside others
 	single   bool             // they are not to be split, as when they use what a machine has once
@@ -97,7 +98,8 @@ func (s *goState) chained() bool {
 	return s.skips || areSteps(s.tests) || s.passesVariables()
 }
 
-// passesVariables reports whether a test reads such a variable and does not set it. The helpers that it names count as part of it.
+// passesVariables reports whether a test reads such a variable and does not replace it, or TestMain checks one in the end. The helpers
+// that they name count as part of them.
 func (s *goState) passesVariables() bool {
 	left := map[string]bool{}
 	for _, test := range s.tests {
@@ -108,7 +110,7 @@ func (s *goState) passesVariables() bool {
 			}
 		}
 		for name := range left {
-			if slices.ContainsFunc(all, func(u goUse) bool { return u.named[name] }) && !slices.ContainsFunc(all, func(u goUse) bool { return u.sets[name] }) {
+			if slices.ContainsFunc(all, func(u goUse) bool { return u.named[name] }) && !slices.ContainsFunc(all, func(u goUse) bool { return u.sets[name] && !u.compares[name] }) {
 				return true
 			}
 		}
@@ -118,6 +120,11 @@ func (s *goState) passesVariables() bool {
 					left[name] = true
 				}
 			}
+		}
+	}
+	for name := range left {
+		if slices.ContainsFunc(s.atEnd, func(word string) bool { return word == name || s.uses[word].named[name] }) {
+			return true
 		}
 	}
 	return false
@@ -135,10 +142,19 @@ func (s *goState) test(fn *ast.FuncDecl, file *token.File, source []byte) {
 	s.leaving[fn.Name.Name] = len(s.uses[fn.Name.Name].leaves) > 0
 }
 
+// helper takes a function that is no test.
+func (s *goState) helper(fn *ast.FuncDecl, file *token.File, source []byte) {
+	s.uses[fn.Name.Name] = useOf(fn, file, source)
+	if params := fn.Type.Params.List; len(params) > 0 && isTestingM(params[0].Type) {
+		s.atEnd = append(s.atEnd, checkedAtEnd(string(source[file.Offset(fn.Pos()):file.Offset(fn.End())]))...)
+	}
+}
+
 // goUse is what a function does with names that are not its own.
 type goUse struct {
 	named, sets map[string]bool
-	leaves      []string // variables that it sets, and does not set back
+	leaves      []string        // variables that it sets, and does not set back
+	compares    map[string]bool // see [comparedIn]; only where it leaves some
 }
 
 // useOf is a guess from the text of the function: what is set twice counts as set back, and what the function calls is not seen.
@@ -187,6 +203,9 @@ func useOf(fn *ast.FuncDecl, file *token.File, source []byte) goUse {
 	}
 	for name := range own {
 		delete(u.named, name)
+	}
+	if len(u.leaves) > 0 {
+		u.compares = comparedIn(fn)
 	}
 	return u
 }

@@ -49,6 +49,34 @@ func TestGoTestsThatBuildOnOneAnotherAreSeen(t *testing.T) {
 	}
 }
 
+func TestGoTestsThatCompareWhatTheyFindAreSeen(t *testing.T) {
+	t.Parallel()
+	const tests = "package a\nvar seen map[int]bool\nvar first []int\nfunc TestA(t *testing.T) { note(t, cpu()) }\nfunc TestB(t *testing.T) { note(t, gpu()) }\n"
+	for _, c := range []struct {
+		note, end string
+		want      bool
+	}{
+		{`if seen[v] { t.Fatal("twice") }; seen[v] = true`, "", true},
+		{`if _, is := seen[v]; is { t.Errorf("twice") }; seen[v] = true`, "", true},
+		{`if first == nil { first = v; return }; assert.Equal(t, first, v)`, "", true},
+		{`seen[v] = true`, `if len(seen) > 1 { code = 1 }`, true},
+		{`seen[v] = true`, `}; func run(m *testing.M) int { c := m.Run(); if len(seen) > 1 { return 1 }; return c`, true},
+		{`seen[v] = true`, `if !agree() { os.Exit(1) } }; func agree() bool { return len(seen) == 1`, true},
+
+		{`first = v; if len(first) != 1 { t.Fatal(first) }`, "", false},
+		{`if first == nil { var err error; first, err = open(); if err != nil { t.Fatal(err) } }; use(first)`, "", false},
+		{`seen[v] = true`, `fmt.Println(seen); os.Exit(code)`, false},
+		{`seen[v] = true`, `if stop() != nil { os.Exit(1) }`, false},
+	} {
+		dir := t.TempDir()
+		text := tests + "func note(t *testing.T, v int) { " + c.note + " }\nfunc TestMain(m *testing.M) { code := m.Run(); " + c.end + " }\n"
+		must.Do(t, os.WriteFile(filepath.Join(dir, "a_test.go"), []byte(text), 0o600))
+		if _, state, err := readGoTests(dir, []string{"a_test.go"}); err != nil || state.chained() != c.want {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
+
 func TestGoTestsThatMayTakeLongAreSeen(t *testing.T) {
 	t.Parallel()
 	for body, want := range map[string]bool{

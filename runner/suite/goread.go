@@ -53,7 +53,7 @@ func readGoTests(dir string, names []string) (all []string, state *goState, err 
 			case goNamed(fn.Name.Name, "Fuzz"):
 				fuzz = append(fuzz, fn.Name.Name)
 			case !goNamed(fn.Name.Name, "Benchmark"):
-				state.uses[fn.Name.Name] = useOf(fn, files.File(f.Pos()), source)
+				state.helper(fn, files.File(f.Pos()), source)
 			}
 		}
 		shown := doc.Examples(f)
