@@ -25,9 +25,9 @@ var (
 	pyRaises = regexp.MustCompile(`^with [\w.]*[rR]aises\w*\(.*:$`) // what follows is to fail
 	pyParam  = regexp.MustCompile(`[(,] *(\w+)(=?)`)
 	// pySets has a variable, its attribute if any, and what is done with that.
-	pySets = regexp.MustCompile(`^(self\.__class__|type\(self\)|\w+)(\.\w+)?( ?\+?=[^=]|\[.+?\] ?\+?=[^=]|\.(?:append|add|extend|update)\()`)
-	// pyKeeps has the same of a call of setdefault, which may be anywhere in a line.
-	pyKeeps = regexp.MustCompile(`(self\.__class__|type\(self\)|\w+)(\.\w+)?(\.setdefault\()`)
+	pySets = regexp.MustCompile(`^(self\.__class__|type\(self\)|\w+)(\.\w+)?( ?\+?=[^=]|\[.+?\] ?\+?=[^=]|(?:\[.+?\])?\.(?:append|add|extend|update|remove|discard)\()`)
+	// pyKeeps has the same of a call that changes it and gives a value, which may be anywhere in a line.
+	pyKeeps = regexp.MustCompile(`(self\.__class__|type\(self\)|\w+)(\.\w+)?(\.setdefault\(|\.pop(?:left\(|\(0?)\))`)
 )
 
 // pyFunction is a function or method, with the lines of its body.
@@ -57,13 +57,13 @@ func chainedFiles(root string, list []collected) []collected {
 	}
 	defer dir.Close()
 	chained, shared, numbered := map[string]bool{}, map[string][]string{}, numberedFiles(list)
-	steady, modules, runs := map[string]bool{}, pyModules{dir, map[string]bool{}, map[string]*pyFile{}}, runsOf(list)
+	steady, modules, runs := map[string]bool{}, pyModules{dir, map[string]pyModule{}, map[string]*pyFile{}}, runsOf(list)
 	across := pyAcross{root: dir, leads: map[string]string{}, places: map[string]string{}}
 	for _, one := range list {
 		if _, known := chained[one.File]; !known && strings.HasSuffix(one.File, ".py") {
 			text := pySource(dir, one.File)
 			file := readPython(text, fixturesIn(dir, path.Dir(one.File), shared))
-			chained[one.File] = file.chained(text) || file.comparesRuns(runs[one.File]) || numbered[one.File] && modules.byChance(one.File, file)
+			chained[one.File] = file.chained(text) || modules.compares(one.File, file, runs[one.File]) || numbered[one.File] && modules.byChance(one.File, file)
 			steady[one.File] = !modules.draws(one.File, file)
 			across.add(one.File, text, file)
 		}
@@ -127,7 +127,7 @@ func (p *pyFile) chained(text string) bool {
 		tests, names = append(tests, f), append(names, f.name)
 	}
 	return areSteps(names) || slices.ContainsFunc(p.functions, (*pyFunction).setsAndSkips) || slices.ContainsFunc(p.functions, p.clearsAfterTests) ||
-		slices.ContainsFunc(p.functions, p.checksAfterTests) || p.passesVariables(tests) || p.passesByName(tests)
+		p.passesVariables(tests) || p.passesByName(tests)
 }
 
 // passesVariables reports whether a test needs a variable that an earlier one has set.
@@ -206,14 +206,15 @@ func readPython(text string, fixtures []string) *pyFile {
 
 // sets are the variables that a function changes, and whether that lasts: what is assigned twice counts as set back.
 func (p *pyFile) sets(f *pyFunction) map[string]bool {
-	sets := map[string]bool{}
+	sets, inner := map[string]bool{}, false // self is of a class within the function
 	for i, line := range f.lines {
 		pattern := pySets
-		if strings.Contains(line, ".setdefault(") && pyKeeps.MatchString(line) {
+		if containsAny(line, ".setdefault(", ".pop") && pyKeeps.MatchString(line) {
 			pattern, line = pyKeeps, pyKeeps.FindString(line)
 		}
 		word, rest := firstWord(line)
-		if !p.lasts[word] && word != "self" && word != "type" && word != "global" || strings.HasPrefix(rest, ".assert") {
+		inner = inner || word == "class" && !f.takes("self")
+		if !p.lasts[word] && word != "global" && (inner || word != "self" && word != "type") || strings.HasPrefix(rest, ".assert") {
 			continue // the pattern takes long
 		}
 		if p.lasts[word] && !p.shared[word] && f.takes(word) || i > 0 && pyRaises.MatchString(f.lines[i-1]) {

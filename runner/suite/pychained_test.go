@@ -63,6 +63,7 @@ func TestPythonTestsThatBuildOnOneAnotherAreSeen(t *testing.T) {
 		{"request.config.cache.set('a/id', create())", "delete(request.config.cache.get('a/id', None))", true},
 		{"remember(create())", "delete(recall())", true},
 		{"STATE['kept'] = 1", "assert recall()", true},
+		{"self.ids.remove(check())", "assert not self.ids", true},
 		{"assert STATE.setdefault('out', cpu()) == cpu()", "assert STATE.setdefault('out', gpu()) == gpu()", true},
 		{"with open('id', 'w') as f: f.write(create())", "if not os.path.exists('id'): pytest.skip()", true},
 		{"OUT.write_text(create())", "delete(OUT.read_text())", true},

@@ -65,18 +65,32 @@ func (p *pyFile) collects(tests *pyFile, such func(line string) bool) bool {
 // pyModules knows of the modules below a root, by their paths.
 type pyModules struct {
 	root      *os.Root
-	drawing   map[string]bool
+	known     map[string]pyModule
 	shuffling map[string]*pyFile // empty for one that never does
+}
+
+// pyModule is what tests near a module are to know of it.
+type pyModule struct {
+	draws     bool
+	fixtures  []*pyFunction // that tests share
+	comparers []*pyFunction
+}
+
+// near reads a module, once.
+func (m pyModules) near(name string) pyModule {
+	module, is := m.known[name]
+	if !is {
+		file := readPython(pySource(m.root, name), nil)
+		module = pyModule{draws: file.draws(), comparers: file.comparers()}
+		module.fixtures = slices.DeleteFunc(file.functions, func(f *pyFunction) bool { return !file.shared[f.name] })
+		m.known[name] = module
+	}
+	return module
 }
 
 // draws reports whether a file of tests draws, or a module near it.
 func (m pyModules) draws(name string, file *pyFile) bool {
-	return file.draws() || slices.ContainsFunc(pyNear(name, file), func(other string) bool {
-		if _, known := m.drawing[other]; !known {
-			m.drawing[other] = readPython(pySource(m.root, other), nil).draws()
-		}
-		return m.drawing[other]
-	})
+	return file.draws() || slices.ContainsFunc(pyNear(name, file), func(other string) bool { return m.near(other).draws })
 }
 
 // byChance reports whether a file shuffles a list, or makes one of a set, while its tests are collected. So does a shuffle near it, or in

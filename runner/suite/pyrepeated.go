@@ -31,8 +31,33 @@ func runsOf(list []collected) map[string]map[string]int {
 	return runs
 }
 
-// comparesRuns reports whether a function that runs for several cases checks a variable in which it has kept something.
-func (p *pyFile) comparesRuns(runs map[string]int) bool {
+// compares reports whether the tests of a file compare what they find, also by way of a module near it. Runs are those of [runsOf].
+func (m pyModules) compares(name string, file *pyFile, runs map[string]int) bool {
+	var comparers []*pyFunction
+	for _, other := range pyNear(name, file) {
+		near := m.near(other)
+		if slices.ContainsFunc(near.fixtures, file.checksAfterTests) {
+			return true
+		}
+		comparers = append(comparers, near.comparers...)
+	}
+	return slices.ContainsFunc(file.functions, file.checksAfterTests) || file.comparesRuns(runs, comparers)
+}
+
+// comparers are the functions that assert something of a variable which they fill. To read it is not enough: modules have many caches.
+func (p *pyFile) comparers() []*pyFunction {
+	return slices.DeleteFunc(slices.Clone(p.functions), func(f *pyFunction) bool {
+		return !slices.ContainsFunc(p.keptBy(f), func(name string) bool {
+			return slices.ContainsFunc(f.lines, func(line string) bool { return pyAsserts(line) && pyNames(line, name) })
+		}) || !p.checksKept(f)
+	})
+}
+
+func pyAsserts(text string) bool { return containsAny(text, "assert", "fail(", "raise ") }
+
+// comparesRuns reports whether a function that runs for several cases checks a variable in which it has kept something: one of the
+// file, or one of these from elsewhere.
+func (p *pyFile) comparesRuns(runs map[string]int, comparers []*pyFunction) bool {
 	defined, called := map[string]int{}, map[*pyFunction]int{}
 	for _, f := range p.functions {
 		defined[f.name]++
@@ -41,14 +66,24 @@ func (p *pyFile) comparesRuns(runs map[string]int) bool {
 		if !strings.HasPrefix(test.name, "test") {
 			continue
 		}
-		for _, f := range append(p.helpersOf(test), test) {
+		again := func(f *pyFunction) bool { // for the first time
 			before := called[f]
-			if called[f] += max((runs[test.name]+defined[test.name]-1)/defined[test.name], 1); before < 2 && called[f] >= 2 && p.checksKept(f) {
-				return true
-			}
+			called[f] += max((runs[test.name]+defined[test.name]-1)/defined[test.name], 1)
+			return before < 2 && called[f] >= 2
+		}
+		if slices.ContainsFunc(append(p.helpersOf(test), test), func(f *pyFunction) bool { return again(f) && p.checksKept(f) }) ||
+			slices.ContainsFunc(comparers, func(f *pyFunction) bool { return test.calls(f.name) && again(f) }) {
+			return true
 		}
 	}
 	return false
+}
+
+// calls reports whether a function seems to call another of a name, of whatever module.
+func (f *pyFunction) calls(name string) bool {
+	return slices.ContainsFunc(f.lines, func(line string) bool {
+		return strings.Contains(line, name+"(") && (pyNames(line, name) || pyNames(line, "."+name))
+	})
 }
 
 // checksKept reports whether a function reads a variable in which an earlier call of it has left something.
@@ -76,7 +111,7 @@ func (p *pyFile) checksAfterTests(down *pyFunction) bool {
 		return false
 	}
 	text := strings.Join(lines, "\n")
-	return containsAny(text, "assert", "fail(", "raise ") && slices.ContainsFunc(p.functions, func(test *pyFunction) bool {
+	return pyAsserts(text) && slices.ContainsFunc(p.functions, func(test *pyFunction) bool {
 		return strings.HasPrefix(test.name, "test") && slices.ContainsFunc(p.keptBy(test), func(name string) bool {
 			if variable, _ := firstWord(name); variable == down.name {
 				name = yielded

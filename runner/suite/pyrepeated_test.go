@@ -9,11 +9,39 @@ import (
 	"github.com/labmesh/labmesh/internal/must"
 )
 
-// isChained reports whether the cases of these ids are chained, in a file whose only test has these lines, parted by "; ".
-func isChained(t *testing.T, lines string, ids ...string) bool {
+// nearTests is a conftest.py, and a module beside the tests.
+const nearTests = `FIRST = {}
+MODELS = {}
+def agrees(out):
+    assert FIRST.setdefault("out", out) == out
+def model(name):
+    if name not in MODELS:
+        MODELS[name] = load(name)
+    assert name
+    return MODELS[name]
+@pytest.fixture(scope="session")
+def results():
+    all = {}
+    yield all
+    assert len(set(all.values())) == 1
+`
+
+// isChained reports whether the cases of these ids are chained in a file with this text.
+func isChained(t *testing.T, text string, ids ...string) bool {
 	t.Helper()
 	root := t.TempDir()
-	text := strings.ReplaceAll(`import pytest
+	for name, text := range map[string]string{"test_a.py": text, "conftest.py": nearTests, "checks.py": nearTests} {
+		must.Do(t, os.WriteFile(filepath.Join(root, name), []byte(text), 0o600))
+	}
+	for i := range ids {
+		ids[i] = "test_a.py::" + ids[i]
+	}
+	return chainedFiles(root, new(found).cases(ids))[0].Chained
+}
+
+// oneTest is a file whose only test has these lines, parted by "; ".
+func oneTest(lines string) string {
+	return strings.ReplaceAll(`import pytest, checks
 seen = set()
 last = None
 REF = {}
@@ -28,12 +56,7 @@ def assert_new(v):
     REF[v] = True
 class TestA:
     ids = {}
-    def test_a(self, n, shared, fresh):; `+lines, "; ", "\n        ")
-	must.Do(t, os.WriteFile(filepath.Join(root, "test_a.py"), []byte(text), 0o600))
-	for i := range ids {
-		ids[i] = "test_a.py::" + ids[i]
-	}
-	return chainedFiles(root, new(found).cases(ids))[0].Chained
+    def test_a(self, n, shared, fresh, results):; `+lines, "; ", "\n        ")
 }
 
 func TestATestThatComparesItsRunsIsAChain(t *testing.T) {
@@ -47,8 +70,13 @@ func TestATestThatComparesItsRunsIsAChain(t *testing.T) {
 		"if n == 'cpu':;     TestA.out = run(n); close(run(n), self.out)": true,
 		"global last; assert not last or run(n) < last; last = run(n)":    true,
 		"errors.append(run(n)); assert errors == sorted(errors)":          true,
-		"assert_new(run(n))": true,
+		"REF[n % 2].append(run(n)); assert len(set(REF[n % 2])) == 1":     true,
+		"assert run(n) == errors.pop(0)":                                  true,
+		"checks.agrees(run(n))":                                           true,
+		"results[n] = run(n)":                                             true,
+		"assert_new(run(n))":                                              true,
 
+		"assert checks.model(n)":                             false,
 		"errors.append(run(n))":                              false,
 		"assert REF[n] == run(n)":                            false,
 		"shared.volts = n; assert shared.volts == n":         false,
@@ -58,7 +86,7 @@ func TestATestThatComparesItsRunsIsAChain(t *testing.T) {
 		"REF = {}; REF.setdefault('a', n); assert REF":       false,
 		"os.environ.setdefault('A', '1'); assert os.environ": false,
 	} {
-		if got := isChained(t, lines, "TestA::test_a[1]", "TestA::test_a[2]"); got != want {
+		if got := isChained(t, oneTest(lines), "TestA::test_a[1]", "TestA::test_a[2]"); got != want {
 			t.Errorf("%s: %v", lines, got)
 		}
 	}
@@ -72,9 +100,17 @@ func TestOnlyATestWithSeveralRunsComparesThem(t *testing.T) {
 		"TestA::test_a TestB::test_a":       true, // inherited
 		"TestA::test_a_0 TestA::test_a_1_x": true,
 	} {
-		if got := isChained(t, "assert n not in REF; REF[n] = 1", strings.Fields(ids)...); got != want {
+		if got := isChained(t, oneTest("assert n not in REF; REF[n] = 1"), strings.Fields(ids)...); got != want {
 			t.Errorf("%s: %v", ids, got)
 		}
+	}
+}
+
+func TestAClassWithinATestIsNewInEachRun(t *testing.T) {
+	t.Parallel()
+	const text = "def test_a(n):\n    class A:\n        def f(self):\n            type(self).calls += 1\n    assert A.calls == n\n"
+	if isChained(t, text, "test_a[1]", "test_a[2]") {
+		t.Error("it is chained")
 	}
 }
 
@@ -92,7 +128,7 @@ func TestATearDownThatComparesWhatTestsFoundChainsThem(t *testing.T) {
 		fixture + "assert server.stop()":                                 false,
 		"def teardown_function():\n    assert OUT":                       false,
 	} {
-		if got := pyChained(text + tests); got != want {
+		if got := isChained(t, text+tests, "test_a"); got != want {
 			t.Errorf("%v:\n%s", got, text)
 		}
 	}
