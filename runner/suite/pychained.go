@@ -63,7 +63,7 @@ func chainedFiles(root string, list []collected) []collected {
 		if _, known := chained[one.File]; !known && strings.HasSuffix(one.File, ".py") {
 			text := pySource(dir, one.File)
 			file := readPython(text, fixturesIn(dir, path.Dir(one.File), shared))
-			chained[one.File] = file.chained(text) || modules.compares(one.File, file, runs[one.File]) || numbered[one.File] && modules.byChance(one.File, file)
+			chained[one.File] = file.chained(text) || modules.chains(one.File, file, runs[one.File]) || numbered[one.File] && modules.byChance(one.File, file)
 			steady[one.File] = !modules.draws(one.File, file)
 			across.add(one.File, text, file)
 		}
@@ -127,15 +127,21 @@ func (p *pyFile) chained(text string) bool {
 		tests, names = append(tests, f), append(names, f.name)
 	}
 	return areSteps(names) || slices.ContainsFunc(p.functions, (*pyFunction).setsAndSkips) || slices.ContainsFunc(p.functions, p.clearsAfterTests) ||
-		p.passesVariables(tests) || p.passesByName(tests)
+		p.passesVariables(tests, p.helpersOf) || p.passesByName(tests) ||
+		slices.ContainsFunc(p.functions, p.helperKeeps) && p.passesVariables(tests, p.withFixtures)
 }
 
-// passesVariables reports whether a test needs a variable that an earlier one has set.
-func (p *pyFile) passesVariables(tests []*pyFunction) bool {
+func (p *pyFile) helperKeeps(f *pyFunction) bool {
+	return p.helpers[f.name] == f && len(p.keptBy(f)) > 0
+}
+
+// passesVariables reports whether a test needs a variable that an earlier one has set. What its helpers set it does not need, so
+// tests are looked at with and without their fixtures.
+func (p *pyFile) passesVariables(tests []*pyFunction, helpersOf func(*pyFunction) []*pyFunction) bool {
 	var left []string
 	seen := map[string]bool{}
 	for _, test := range tests {
-		helpers := p.helpersOf(test)
+		helpers := helpersOf(test)
 		if slices.ContainsFunc(left, func(name string) bool { return p.needs(test, helpers, name) }) {
 			return true
 		}
@@ -190,6 +196,7 @@ func readPython(text string, fixtures []string) *pyFile {
 				file.helpers[name] = open
 			}
 			file.functions = append(file.functions, open)
+			file.lasts[name] = file.lasts[name] || indent == 0 && strings.HasPrefix(name, "test") // it may have attributes
 			file.suites[class] = file.suites[class] || indent > 0 && strings.HasPrefix(name, "test")
 		case word == "class":
 			class, _ = firstWord(rest)
@@ -199,6 +206,10 @@ func readPython(text string, fixtures []string) *pyFile {
 				word = "." + word
 			}
 			file.lasts[word] = true
+		case indent == 0 && strings.HasPrefix(rest, ","):
+			for _, name := range pyTargets(line) {
+				file.lasts[name] = true
+			}
 		}
 	}
 	return file
@@ -208,7 +219,7 @@ func readPython(text string, fixtures []string) *pyFile {
 func (p *pyFile) sets(f *pyFunction) map[string]bool {
 	sets, inner := map[string]bool{}, false // self is of a class within the function
 	for i, line := range f.lines {
-		pattern := pySets
+		pattern, line := pySets, pyStatement(line)
 		if containsAny(line, ".setdefault(", ".pop") && pyKeeps.MatchString(line) {
 			pattern, line = pyKeeps, pyKeeps.FindString(line)
 		}
@@ -240,6 +251,19 @@ func (p *pyFile) sets(f *pyFunction) map[string]bool {
 		}
 	}
 	return sets
+}
+
+// pyStatement is a line without a condition before it, and with one name for the class of a test.
+func pyStatement(line string) string {
+	if strings.HasPrefix(line, "if ") || strings.HasPrefix(line, "else: ") {
+		if _, then, has := strings.Cut(line, ": "); has && !strings.HasSuffix(line, ":") {
+			line = then
+		}
+	}
+	if attribute, is := strings.CutPrefix(line, "request.cls."); is {
+		return "self.__class__." + attribute
+	}
+	return line
 }
 
 // variable is what other tests call a variable or its attribute; "" for one that ends with its test.

@@ -13,10 +13,23 @@ var (
 		`^os\.environ\[(["']\w+["'])\] ?=[^=]|config\.cache\.set\((["'][^"']+["'])`)
 	pyRemoves = regexp.MustCompile(`\b(remove|unlink|rmtree|chdir|isolated_filesystem|del|pop|finally)\b`)
 	pyLoads   = regexp.MustCompile(`\b(open|exists|is_?file|read_\w+|load\w*|getenv|(environ|cache)\.get)\(|environ\[`)
+	pyUp      = regexp.MustCompile(`^(?i:set_?up_?(class|module))$`)
 	pyDown    = regexp.MustCompile(`^(?i:tear_?down_?(class|module))$`)
 	pyClears  = regexp.MustCompile(`^(?:os\.(?:remove|unlink|rmdir)|(?:shutil\.)?rmtree)\(([A-Z_]+|["'][^"']+["'])\)`)
 	pyGuards  = regexp.MustCompile(`^(if|try|with|for)\b`)
 )
+
+// withFixtures are the helpers of a test, and the fixtures of the file that are set up for it alone.
+func (p *pyFile) withFixtures(test *pyFunction) []*pyFunction {
+	helpers := p.helpersOf(test)
+	_, parameters, _ := strings.Cut(test.signature, "(")
+	for name := range strings.FieldsFuncSeq(parameters, isNoWord) {
+		if f := p.helpers[name]; f != nil && !p.shared[name] && len(helpers) < pyLeftMax && !slices.Contains(helpers, f) {
+			helpers = append(helpers, f)
+		}
+	}
+	return helpers
+}
 
 // helpersOf are the functions of the file that a test calls, as far as their names tell which.
 func (p *pyFile) helpersOf(test *pyFunction) (helpers []*pyFunction) {

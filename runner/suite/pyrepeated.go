@@ -31,17 +31,14 @@ func runsOf(list []collected) map[string]map[string]int {
 	return runs
 }
 
-// compares reports whether the tests of a file compare what they find, also by way of a module near it. Runs are those of [runsOf].
-func (m pyModules) compares(name string, file *pyFile, runs map[string]int) bool {
-	var comparers []*pyFunction
+// chains reports whether the tests of a file compare what they find, or pass files on, also by way of a module near it. Runs are those of [runsOf].
+func (m pyModules) chains(name string, file *pyFile, runs map[string]int) bool {
+	var fixtures, comparers []*pyFunction
 	for _, other := range pyNear(name, file) {
 		near := m.near(other)
-		if slices.ContainsFunc(near.fixtures, file.checksAfterTests) {
-			return true
-		}
-		comparers = append(comparers, near.comparers...)
+		fixtures, comparers = append(fixtures, near.fixtures...), append(comparers, near.comparers...)
 	}
-	return slices.ContainsFunc(file.functions, file.checksAfterTests) || file.comparesRuns(runs, comparers)
+	return slices.ContainsFunc(slices.Concat(file.functions, fixtures), file.checksAfterTests) || file.comparesRuns(runs, comparers) || file.passesFiles(fixtures, runs)
 }
 
 // comparers are the functions that assert something of a variable which they fill. To read it is not enough: modules have many caches.
@@ -71,7 +68,7 @@ func (p *pyFile) comparesRuns(runs map[string]int, comparers []*pyFunction) bool
 			called[f] += max((runs[test.name]+defined[test.name]-1)/defined[test.name], 1)
 			return before < 2 && called[f] >= 2
 		}
-		if slices.ContainsFunc(append(p.helpersOf(test), test), func(f *pyFunction) bool { return again(f) && p.checksKept(f) }) ||
+		if slices.ContainsFunc(append(p.withFixtures(test), test), func(f *pyFunction) bool { return again(f) && p.checksKept(f) }) ||
 			slices.ContainsFunc(comparers, func(f *pyFunction) bool { return test.calls(f.name) && again(f) }) {
 			return true
 		}
@@ -111,8 +108,8 @@ func (p *pyFile) checksAfterTests(down *pyFunction) bool {
 		return false
 	}
 	text := strings.Join(lines, "\n")
-	return pyAsserts(text) && slices.ContainsFunc(p.functions, func(test *pyFunction) bool {
-		return strings.HasPrefix(test.name, "test") && slices.ContainsFunc(p.keptBy(test), func(name string) bool {
+	return pyAsserts(text) && slices.ContainsFunc(p.functions, func(f *pyFunction) bool {
+		return f != down && !p.shared[f.name] && !pyUp.MatchString(f.name) && slices.ContainsFunc(p.keptBy(f), func(name string) bool {
 			if variable, _ := firstWord(name); variable == down.name {
 				name = yielded
 			}

@@ -42,8 +42,7 @@ func isChained(t *testing.T, text string, ids ...string) bool {
 // oneTest is a file whose only test has these lines, parted by "; ".
 func oneTest(lines string) string {
 	return strings.ReplaceAll(`import pytest, checks
-seen = set()
-last = None
+seen, last = set(), None
 REF = {}
 errors = []
 calls = []
@@ -74,6 +73,7 @@ func TestATestThatComparesItsRunsIsAChain(t *testing.T) {
 		"assert run(n) == errors.pop(0)":                                  true,
 		"checks.agrees(run(n))":                                           true,
 		"results[n] = run(n)":                                             true,
+		"if n == 1: request.cls.out = run(n); assert self.out == run(n)":  true,
 		"assert_new(run(n))":                                              true,
 
 		"assert checks.model(n)":                             false,
@@ -106,11 +106,18 @@ func TestOnlyATestWithSeveralRunsComparesThem(t *testing.T) {
 	}
 }
 
-func TestAClassWithinATestIsNewInEachRun(t *testing.T) {
+func TestWhereAFunctionKeepsWhatItFinds(t *testing.T) {
 	t.Parallel()
-	const text = "def test_a(n):\n    class A:\n        def f(self):\n            type(self).calls += 1\n    assert A.calls == n\n"
-	if isChained(t, text, "test_a[1]", "test_a[2]") {
-		t.Error("it is chained")
+	for text, want := range map[string]bool{
+		"def test_a(n):; if n == 1:;     test_a.first = run(n); assert test_a.first == run(n)":                       true,
+		"ALL = {}\ndef out(request):; ALL[request.param] = run()\ndef test_a(out):; pass\ndef test_b():; agree(ALL)": true,
+		"ALL = {}\ndef out():; ALL['n'] = 1\ndef test_a(out):; ALL['id'] = 1\ndef test_b(out):; use(ALL['id'])":      true,
+		"ALL = {}\ndef out():; ALL['n'] = 1\ndef test_a(out):; pass\ndef test_b(out):; use(ALL['n'])":                false,
+		"def test_a(n):; class A:;     def f(self):;         type(self).calls += 1; assert A.calls == n":             false,
+	} {
+		if isChained(t, strings.ReplaceAll(text, "; ", "\n    "), "test_a[1]", "test_a[2]") != want {
+			t.Errorf("%q: want %v", text, want)
+		}
 	}
 }
 
@@ -121,12 +128,14 @@ func TestATearDownThatComparesWhatTestsFoundChainsThem(t *testing.T) {
 		tests   = "\nOUT = []\ndef test_a(found, n):\n    found[n] = run(n)\ndef test_b():\n    OUT.append(1)\n"
 	)
 	for text, want := range map[string]bool{
-		fixture + "assert len(set(all.values())) == 1":                   true,
-		fixture + "if len(set(OUT)) > 1:\n        pytest.fail('unlike')": true,
-		"def teardown_module():\n    assert len(set(OUT)) == 1":          true,
-		fixture + "print(all)":                                           false,
-		fixture + "assert server.stop()":                                 false,
-		"def teardown_function():\n    assert OUT":                       false,
+		fixture + "assert len(set(all.values())) == 1":                                                                    true,
+		fixture + "if len(set(OUT)) > 1:\n        pytest.fail('unlike')":                                                  true,
+		"ALL = []\ndef tearDown(self):\n    ALL.append(self.out)\ndef tearDownClass(cls):\n    assert len(set(ALL)) == 1": true,
+		"ALL = []\ndef setUpClass(cls):\n    ALL.append(1)\ndef tearDownClass(cls):\n    assert ALL":                      false,
+		"def teardown_module():\n    assert len(set(OUT)) == 1":                                                           true,
+		fixture + "print(all)":                     false,
+		fixture + "assert server.stop()":           false,
+		"def teardown_function():\n    assert OUT": false,
 	} {
 		if got := isChained(t, text+tests, "test_a"); got != want {
 			t.Errorf("%v:\n%s", got, text)
