@@ -1,53 +1,26 @@
 package suite
 
 import (
-	"io"
 	"os"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
-	"unicode"
 )
 
 // Tests are chained where one reads what an earlier one has left in a variable. Apart they fail, or skip themselves and hide a failure.
 // It is a guess from the text: what a test does by way of the code under test is not seen.
 
-const (
-	pySourceMax = 2 << 20 // bytes of a file that are looked at
-	pyLeftMax   = 100     // variables of a file that are followed
-)
+const pyLeftMax = 100 // variables of a file that are followed
 
 var (
 	pyOrders = regexp.MustCompile(`mark\.(incremental\b|dependency\([^)]*depends|depends\(|order\(|run\((order|after))`)
-	pyShared = regexp.MustCompile(`fixture\([^)]*scope ?= ?["'](?:class|module|package|session)[^)]*\)\s+def (\w+)\(`)
 	pyRaises = regexp.MustCompile(`^with [\w.]*[rR]aises\w*\(.*:$`) // what follows is to fail
-	pyParam  = regexp.MustCompile(`[(,] *(\w+)(=?)`)
 	// pySets has a variable, its attribute if any, and what is done with that.
 	pySets = regexp.MustCompile(`^(self\.__class__|type\(self\)|\w+)(\.\w+)?( ?\+?=[^=]|\[.+?\] ?\+?=[^=]|(?:\[.+?\])?\.(?:append|add|extend|update|remove|discard)\()`)
 	// pyKeeps has the same of a call that changes it and gives a value, which may be anywhere in a line.
 	pyKeeps = regexp.MustCompile(`(self\.__class__|type\(self\)|\w+)(\.\w+)?(\.setdefault\(|\.pop(?:left\(|\(0?)\))`)
 )
-
-// pyFunction is a function or method, with the lines of its body.
-type pyFunction struct {
-	name      string
-	signature string // its first line
-	lines     []string
-	sets      map[string]bool // see [pyFile.setsOnce]
-	assigned  map[string]bool // see [pyFunction.assigns]
-}
-
-// pyFile is what a Python file defines.
-type pyFile struct {
-	functions []*pyFunction
-	outer     []string               // the lines outside of them
-	helpers   map[string]*pyFunction // those that are no tests; nil where several have the name
-	lasts     map[string]bool        // variables that outlive a test: NAME, and .NAME of a class
-	shared    map[string]bool        // those of them that are fixtures
-	suites    map[string]bool        // what classes of tests are called
-}
 
 // chainedFiles notes on the cases of a list, whose files are below root, where they are chained, and where their names are steady.
 func chainedFiles(root string, list []collected) []collected {
@@ -74,40 +47,6 @@ func chainedFiles(root string, list []collected) []collected {
 		list[i].Chained = chained[one.File] || list[i].Joins != ""
 	}
 	return list
-}
-
-// fixturesIn are the fixtures that tests share by the conftest.py of a directory, and those above it. Known has those of other directories.
-func fixturesIn(root *os.Root, dir string, known map[string][]string) []string {
-	names, is := known[dir]
-	if is {
-		return names
-	}
-	if names = sharedFixtures(pySource(root, path.Join(dir, "conftest.py"))); path.Dir(dir) != dir {
-		names = append(names, fixturesIn(root, path.Dir(dir), known)...)
-	}
-	known[dir] = names
-	return names
-}
-
-func sharedFixtures(text string) (names []string) {
-	for _, m := range pyShared.FindAllStringSubmatch(text, -1) {
-		names = append(names, m[1])
-	}
-	return names
-}
-
-// pySource is as much of a file as can be read.
-func pySource(dir *os.Root, name string) string {
-	f, err := dir.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
-	if err != nil {
-		return ""
-	}
-	defer f.Close()
-	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() {
-		return ""
-	}
-	text, _ := io.ReadAll(io.LimitReader(f, pySourceMax))
-	return string(text)
 }
 
 // chained reports whether some tests in the text of the file are chained, or marks put them in an order.
@@ -157,62 +96,6 @@ func (p *pyFile) passesVariables(tests []*pyFunction, helpersOf func(*pyFunction
 		}
 	}
 	return false
-}
-
-// readPython reads the text of a file, whose tests may share fixtures of other files.
-func readPython(text string, fixtures []string) *pyFile {
-	file := &pyFile{helpers: map[string]*pyFunction{}, shared: map[string]bool{}, lasts: map[string]bool{"pytest": true}, suites: map[string]bool{"self.__class__": true, "type(self)": true}}
-	for _, name := range slices.Concat(fixtures, sharedFixtures(text)) {
-		file.lasts[name], file.shared[name] = true, true
-	}
-	var open *pyFunction
-	depth, class, quotes := 0, "", 0
-	for whole := range strings.Lines(text) {
-		line, quoted := strings.TrimSpace(whole), quotes%2 == 1
-		if quotes += strings.Count(line, `"""`) + strings.Count(line, "'''"); quoted || line == "" || line[0] == '#' || line[0] == ')' {
-			continue
-		}
-		indent := strings.IndexByte(whole, line[0])
-		if open != nil && indent > depth {
-			open.lines = append(open.lines, line)
-			if own, is := strings.CutPrefix(strings.TrimPrefix(line, "request."), "cls."); is {
-				name, _ := firstWord(own)
-				file.lasts["."+name] = true
-			}
-			continue
-		}
-		word, rest := firstWord(strings.TrimPrefix(line, "async "))
-		if open = nil; word != "def" {
-			file.outer = append(file.outer, line)
-		}
-		switch {
-		case word == "def":
-			name, _ := firstWord(rest)
-			signature, body, _ := strings.Cut(rest, "): ")
-			open, depth = &pyFunction{name: name, signature: signature, lines: []string{body}}, indent
-			if _, again := file.helpers[name]; again {
-				file.helpers[name] = nil
-			} else if !strings.HasPrefix(name, "test") {
-				file.helpers[name] = open
-			}
-			file.functions = append(file.functions, open)
-			file.lasts[name] = file.lasts[name] || indent == 0 && strings.HasPrefix(name, "test") // it may have attributes
-			file.suites[class] = file.suites[class] || indent > 0 && strings.HasPrefix(name, "test")
-		case word == "class":
-			class, _ = firstWord(rest)
-			file.lasts[class] = true
-		case strings.HasPrefix(rest, "=") || strings.HasPrefix(rest, ": "):
-			if indent > 0 {
-				word = "." + word
-			}
-			file.lasts[word] = true
-		case indent == 0 && strings.HasPrefix(rest, ","):
-			for _, name := range pyTargets(line) {
-				file.lasts[name] = true
-			}
-		}
-	}
-	return file
 }
 
 // sets are the variables that a function changes, and whether that lasts: what is assigned twice counts as set back.
@@ -288,24 +171,6 @@ func (p *pyFile) resets(name string) bool {
 	})
 }
 
-// takes reports whether a function has a parameter of a name, without a default: that hides a variable of the module.
-func (f *pyFunction) takes(name string) bool {
-	return slices.ContainsFunc(pyParam.FindAllStringSubmatch(f.signature, -1), func(m []string) bool { return m[1] == name && m[2] == "" })
-}
-
-// assigns reads the lines once: it is asked for each of them, and a generated test has thousands.
-func (f *pyFunction) assigns(name string) bool {
-	if f.assigned == nil {
-		f.assigned = map[string]bool{}
-		for _, line := range f.lines {
-			for _, target := range pyTargets(line) {
-				f.assigned[target] = true
-			}
-		}
-	}
-	return f.assigned[name]
-}
-
 // restores reports whether a function keeps the value of a variable by another name, and sets it from there in the end.
 func (f *pyFunction) restores(name string) bool {
 	for _, line := range slices.Backward(f.lines) {
@@ -317,21 +182,6 @@ func (f *pyFunction) restores(name string) bool {
 	return false
 }
 
-func pyAssigns(line, name string) bool { return slices.Contains(pyTargets(line), name) }
-
-// pyTargets are what a line assigns to.
-func pyTargets(line string) []string {
-	if rest, is := strings.CutPrefix(line, "class "); is {
-		class, _ := firstWord(rest)
-		return []string{class}
-	}
-	targets, _, is := strings.Cut(line, "=")
-	if !is || strings.Contains(targets, "(") {
-		return nil
-	}
-	return strings.Split(strings.Trim(strings.ReplaceAll(targets, " ", ""), "+"), ",")
-}
-
 // reads reports whether a function names a variable before it has changed that, or made its own of that name.
 func (f *pyFunction) reads(name string) bool {
 	for _, line := range f.lines {
@@ -341,27 +191,3 @@ func (f *pyFunction) reads(name string) bool {
 	}
 	return false
 }
-
-func pyNames(line, name string) bool {
-	for {
-		before, after, has := strings.Cut(line, name)
-		if !has || name == "" { // as of a def without one, in a string
-			return false
-		}
-		begins := name[0] == '.' || before == "" || isNoWord(rune(before[len(before)-1])) && !strings.HasSuffix(before, ".")
-		if line = after; begins && (after == "" || isNoWord(rune(after[0]))) {
-			return true
-		}
-	}
-}
-
-// firstWord is the name that a line begins with, and what follows the blanks after it.
-func firstWord(line string) (word, rest string) {
-	end := strings.IndexFunc(line, isNoWord)
-	if end < 0 {
-		return line, ""
-	}
-	return line[:end], strings.TrimLeft(line[end:], " ")
-}
-
-func isNoWord(r rune) bool { return r != '_' && !unicode.IsLetter(r) && !unicode.IsDigit(r) }
