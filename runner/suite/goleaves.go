@@ -68,11 +68,12 @@ type goState struct {
 	uses     map[string]goUse // by function
 	tests    []string         // so far
 	atEnd    []string         // see [checkedAtEnd]
-	skips    bool             // one of them skips itself for want of an earlier one
-	parallel int              // of them run beside others
-	single   bool             // they are not to be split, as when they use what a machine has once
-	checked  bool             // a TestMain looks for leaks
-	long     bool             // they may take long
+	guards   fileGuards
+	skips    bool // one of them skips itself for want of an earlier one
+	parallel int  // of them run beside others
+	single   bool // they are not to be split, as when they use what a machine has once
+	checked  bool // a TestMain looks for leaks
+	long     bool // they may take long
 }
 
 // file takes what the text of a test file says of its package.
@@ -140,6 +141,7 @@ func (s *goState) test(fn *ast.FuncDecl, file *token.File, source []byte) {
 	}
 	s.uses[fn.Name.Name] = useOf(fn, file, source)
 	s.leaving[fn.Name.Name] = len(s.uses[fn.Name.Name].leaves) > 0
+	s.skips = s.skips || s.guards.add(strings.Split(text(fn), "\n"), func(name string) bool { return s.uses[fn.Name.Name].named[name] })
 }
 
 // helper takes a function that is no test.

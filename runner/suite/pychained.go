@@ -56,11 +56,12 @@ func (p *pyFile) chained(text string) bool {
 	}
 	var tests []*pyFunction
 	var names []string
+	var guards fileGuards
 	for _, f := range p.functions {
 		if !strings.HasPrefix(f.name, "test") {
 			continue
 		}
-		if skipsForEarlier(strings.Join(f.lines, "\n"), names) {
+		if skipsForEarlier(strings.Join(f.lines, "\n"), names) || guards.add(f.lines, func(name string) bool { return p.lasts[name] && !f.takes(name) }) {
 			return true
 		}
 		tests, names = append(tests, f), append(names, f.name)

@@ -10,6 +10,7 @@ func TestTestsThatPassFilesByASharedDirectoryAreAChain(t *testing.T) {
 	const (
 		empty = `return factory.mktemp("out")`
 		train = `save(train(), out / "model")`
+		loads = `path = out / "model"; check(torch.load(path))`
 		skips = `if not (out / "model").exists():;     pytest.skip("nothing to do")`
 	)
 	for _, c := range []struct {
@@ -17,14 +18,14 @@ func TestTestsThatPassFilesByASharedDirectoryAreAChain(t *testing.T) {
 		want                   bool
 	}{
 		{empty, train, skips, true},
-		{empty, train, `path = out / "model"; check(torch.load(path))`, true},
+		{empty, train, loads, true},
 		{empty, "run(out)", `for f in out.glob("*.csv"):;     check(f)`, true},
 		{empty, train, `with open(out / "model", "rb") as f:;     check(f)`, true},
 		{`with TemporaryDirectory() as d:;     yield Path(d)`, train, skips, true},
 		{`d = mkdtemp(); yield d; shutil.rmtree(d)`, train, skips, true},
 
-		{`d = factory.mktemp("out"); fill(d); return d`, train, skips, false},
-		{`return Path("data")`, train, skips, false},
+		{`d = factory.mktemp("out"); fill(d); return d`, train, loads, false},
+		{`return Path("data")`, train, loads, false},
 		{empty, "pass", skips, false},
 		{empty, train, `path = out / "other"; save(1, path); assert path.exists()`, false},
 		{empty, train, `with open(out / "model", "wb") as f:;     dump(f)`, false},
