@@ -32,6 +32,8 @@ func chainedFiles(root string, list []collected) []collected {
 	chained, shared, numbered := map[string]bool{}, map[string][]string{}, numberedFiles(list)
 	steady, modules, runs := map[string]bool{}, pyModules{dir, map[string]pyModule{}, map[string]*pyFile{}}, runsOf(list)
 	across := pyAcross{root: dir, leads: map[string]string{}, places: map[string]string{}}
+	var files []string
+	var wants []pyWant
 	for _, one := range list {
 		if _, known := chained[one.File]; !known && strings.HasSuffix(one.File, ".py") {
 			text := pySource(dir, one.File)
@@ -39,9 +41,11 @@ func chainedFiles(root string, list []collected) []collected {
 			chained[one.File] = file.chained(text) || modules.chains(one.File, file, runs[one.File]) || numbered[one.File] && modules.byChance(one.File, file)
 			steady[one.File] = !modules.draws(one.File, file)
 			across.add(one.File, text, file)
+			files, wants = append(files, one.File), append(wants, modules.wantedBy(one.File, text, file)...)
 		}
 	}
 	across.joinNumbered(list)
+	across.joinWanted(files, wants)
 	for i, one := range list {
 		list[i].Joins, list[i].Steady = across.leads[one.File], steady[one.File]
 		list[i].Chained = chained[one.File] || list[i].Joins != ""

@@ -123,6 +123,7 @@ func TestNumberedTestsAreSteps(t *testing.T) {
 
 func FuzzAnyTextCanBeLookedAtForChains(f *testing.F) {
 	f.Add(steps("global a; a = 1; STATE[1] = 2; self.ids.append(1)", "use(b, self.c)"))
+	f.Add("M = 'm.pt'\ndef test_a():\n    save(M)\ndef test_b():\n    if not os.path.exists(M):\n        return\n")
 	f.Add("BAD = 'x\\\ndef (a):\\\n    return random()'\ndef test_a(): pass\n")
 	root := f.TempDir()
 	f.Fuzz(func(t *testing.T, text string) {

@@ -74,6 +74,7 @@ type pyModule struct {
 	draws     bool
 	fixtures  []*pyFunction // that tests share
 	comparers []*pyFunction
+	wants     map[string][]string // see [pyFile.wants]
 }
 
 // near reads a module, once.
@@ -81,7 +82,7 @@ func (m pyModules) near(name string) pyModule {
 	module, is := m.known[name]
 	if !is {
 		file := readPython(pySource(m.root, name), nil)
-		module = pyModule{draws: file.draws(), comparers: file.comparers()}
+		module = pyModule{draws: file.draws(), comparers: file.comparers(), wants: file.wants()}
 		module.fixtures = slices.DeleteFunc(file.functions, func(f *pyFunction) bool { return !file.shared[f.name] })
 		m.known[name] = module
 	}

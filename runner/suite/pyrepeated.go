@@ -55,6 +55,9 @@ func pyAsserts(text string) bool { return containsAny(text, "assert", "fail(", "
 // comparesRuns reports whether a function that runs for several cases checks a variable in which it has kept something: one of the
 // file, or one of these from elsewhere.
 func (p *pyFile) comparesRuns(runs map[string]int, comparers []*pyFunction) bool {
+	if len(comparers) == 0 && !slices.ContainsFunc(p.functions, func(f *pyFunction) bool { return len(p.setsOnce(f)) > 0 }) {
+		return false // as in most files, and to find the helpers takes long
+	}
 	defined, called := map[string]int{}, map[*pyFunction]int{}
 	for _, f := range p.functions {
 		defined[f.name]++
