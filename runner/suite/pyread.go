@@ -13,7 +13,11 @@ import (
 
 // Python files are read by their lines and indentation. That is enough for guesses, and much faster than to parse them.
 
-const pySourceMax = 2 << 20 // bytes of a file that are looked at
+// Bytes that are looked at.
+const (
+	pySourceMax    = 2 << 20
+	pySignatureMax = 4 << 10
+)
 
 var (
 	pyShared = regexp.MustCompile(`fixture\([^)]*scope ?= ?["'](?:class|module|package|session)[^)]*\)\s+def (\w+)\(`)
@@ -23,7 +27,7 @@ var (
 // pyFunction is a function or method, with the lines of its body.
 type pyFunction struct {
 	name      string
-	signature string // its first line
+	signature string // from its name on
 	lines     []string
 	sets      map[string]bool // see [pyFile.setsOnce]
 	assigned  map[string]bool // see [pyFunction.assigns]
@@ -61,8 +65,13 @@ func readPython(text string, fixtures []string) *pyFile {
 	}
 	var open *pyFunction
 	depth, class, quotes := 0, "", 0
+	heading := false // the parameters of open go on
 	for whole := range strings.Lines(text) {
 		line, quoted := strings.TrimSpace(whole), quotes%2 == 1
+		if heading {
+			heading = open.goesOn(line)
+			continue
+		}
 		if quotes += strings.Count(line, `"""`) + strings.Count(line, "'''"); quoted || line == "" || line[0] == '#' || line[0] == ')' {
 			continue
 		}
@@ -84,6 +93,7 @@ func readPython(text string, fixtures []string) *pyFile {
 			name, _ := firstWord(rest)
 			signature, body, _ := strings.Cut(rest, "): ")
 			open, depth = &pyFunction{name: name, signature: signature, lines: []string{body}}, indent
+			heading = quotes%2 == 0 && (strings.HasSuffix(line, "(") || strings.HasSuffix(line, ","))
 			if _, again := file.helpers[name]; again {
 				file.helpers[name] = nil
 			} else if !strings.HasPrefix(name, "test") {
@@ -107,6 +117,13 @@ func readPython(text string, fixtures []string) *pyFile {
 		}
 	}
 	return file
+}
+
+// goesOn adds a line to the signature, and reports whether there is more of that.
+func (f *pyFunction) goesOn(line string) bool {
+	line, _, _ = strings.Cut(line, "  #")
+	f.signature += " " + line
+	return len(f.signature) < pySignatureMax && !strings.HasSuffix(line, ":") && !strings.HasPrefix(line, ")") && !strings.Contains(line, "): ")
 }
 
 // fixturesIn are the fixtures that tests share by the conftest.py of a directory, and those above it. Known has those of other directories.

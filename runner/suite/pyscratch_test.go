@@ -50,6 +50,15 @@ func TestOtherSharedDirectoriesAreSeen(t *testing.T) {
     def test_b(self):
         if not os.path.exists(os.path.join(self.dir, "model")):
             self.skipTest("nothing to do")`,
+		`@pytest.fixture(scope="module")
+def out(tmp_path_factory):
+    return tmp_path_factory.mktemp("out")
+def test_a(out):
+    train(out)
+def test_b(
+    out: Path,  # of the model:
+) -> None:
+    check(load(out))`,
 		`def test_a(n, tmp_path_factory):
     first=tmp_path_factory.getbasetemp()/"first"
     if not first.exists():
