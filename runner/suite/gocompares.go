@@ -19,18 +19,22 @@ var (
 func comparedIn(fn *ast.FuncDecl) map[string]bool {
 	compared, replaced := map[string]bool{}, map[string]bool{}
 	ast.PreorderStack(fn, nil, func(n ast.Node, around []ast.Node) bool {
+		var targets []ast.Expr
 		switch n := n.(type) {
 		case *ast.AssignStmt:
-			for _, to := range n.Lhs {
-				name := variableOf(to)
-				replaced[name] = replaced[name] || !slices.Contains(askedBy(around), name)
-			}
+			targets = n.Lhs
 		case *ast.CallExpr:
-			if failsTest(n) {
+			if to := storedIn(n); to != nil {
+				targets = []ast.Expr{to}
+			} else if failsTest(n) {
 				for _, name := range append(namesIn(n), askedBy(around)...) {
 					compared[name] = compared[name] || !replaced[name]
 				}
 			}
+		}
+		for _, to := range targets {
+			name := variableOf(to)
+			replaced[name] = replaced[name] || !slices.Contains(askedBy(around), name)
 		}
 		return true
 	})

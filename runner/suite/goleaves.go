@@ -186,6 +186,8 @@ func useOf(fn *ast.FuncDecl, file *token.File, source []byte) goUse {
 			assign(n.Tok, n.Lhs...)
 		case *ast.RangeStmt:
 			assign(n.Tok, n.Key, n.Value)
+		case *ast.CallExpr:
+			assign(token.ASSIGN, storedIn(n))
 		case *ast.IncDecStmt:
 			assign(n.Tok, n.X)
 		case *ast.ValueSpec:
@@ -210,6 +212,14 @@ func useOf(fn *ast.FuncDecl, file *token.File, source []byte) goUse {
 		u.compares = comparedIn(fn)
 	}
 	return u
+}
+
+// storedIn is the sync.Map or atomic value that a call seems to set, or nil.
+func storedIn(call *ast.CallExpr) ast.Expr {
+	if method, is := call.Fun.(*ast.SelectorExpr); is && method.Sel.Name == "Store" {
+		return method.X
+	}
+	return nil
 }
 
 // variableOf is the name that a.b[i] or *a begins with; "" where it begins with a call or the like.

@@ -38,6 +38,7 @@ func TestGoTestsThatBuildOnOneAnotherAreSeen(t *testing.T) {
 	for second, want := range map[string]bool{
 		"use(id)": true, "id = create(); use(id)": false, "id := 2; use(id)": false, "use(Debug)": false, `t.Skip("the previous test failed")`: true,
 		"need() }; func need() { use(id)": true, "anew(); use(id) }; func anew() { id = create()": false,
+		"ids.Store(1, 2) }; var ids sync.Map; func TestC(t *testing.T) { use(ids.Load(1))":    true,
 		"anew() }; var key int; func anew() { key = 1 }; func TestC(t *testing.T) { use(key)": true,
 	} {
 		dir := t.TempDir()
@@ -64,6 +65,7 @@ func TestGoTestsThatCompareWhatTheyFindAreSeen(t *testing.T) {
 		{`seen[v] = true`, `if !agree() { os.Exit(1) } }; func agree() bool { return len(seen) == 1`, true},
 
 		{`first = v; if len(first) != 1 { t.Fatal(first) }`, "", false},
+		{`first.Store(v); if first.Load() != 1 { t.Fatal(first) }`, "", false},
 		{`if first == nil { var err error; first, err = open(); if err != nil { t.Fatal(err) } }; use(first)`, "", false},
 		{`seen[v] = true`, `fmt.Println(seen); os.Exit(code)`, false},
 		{`seen[v] = true`, `if stop() != nil { os.Exit(1) }`, false},

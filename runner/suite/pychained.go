@@ -141,15 +141,22 @@ func (p *pyFile) sets(f *pyFunction) map[string]bool {
 	return sets
 }
 
-// pyStatement is a line without a condition before it, and with one name for the class of a test.
+// pyLasting gives one name to what pytest keeps from test to test: other tests know its attributes by their names alone.
+var pyLasting = strings.NewReplacer("request.cls.", "self.__class__.", "request.module.", "self.__class__.", "request.session.", "self.__class__.",
+	"request.config.", "self.__class__.", "pytestconfig.", "self.__class__.")
+
+// pyStatement is a line without a condition before it, and with the first alone of several attributes that it assigns.
 func pyStatement(line string) string {
 	if strings.HasPrefix(line, "if ") || strings.HasPrefix(line, "else: ") {
 		if _, then, has := strings.Cut(line, ": "); has && !strings.HasSuffix(line, ":") {
 			line = then
 		}
 	}
-	if attribute, is := strings.CutPrefix(line, "request.cls."); is {
-		return "self.__class__." + attribute
+	if containsAny(line, "request.", "pytestconfig.") {
+		line = pyLasting.Replace(line)
+	}
+	if first, _, several := strings.Cut(line, ", "); several && strings.Contains(first, ".") && !strings.ContainsAny(first, " ([") && strings.Contains(line, " = ") {
+		return first + " = _"
 	}
 	return line
 }
@@ -189,7 +196,11 @@ func (f *pyFunction) restores(name string) bool {
 
 // reads reports whether a function names a variable before it has changed that, or made its own of that name.
 func (f *pyFunction) reads(name string) bool {
+	_, attribute, _ := strings.Cut(name, ".")
 	for _, line := range f.lines {
+		if attribute != "" && containsAny(line, "getattr(", "hasattr(") && containsAny(line, `"`+attribute+`"`, "'"+attribute+"'") {
+			return true
+		}
 		if pyNames(line, name) && !strings.HasPrefix(line, "global ") {
 			return !pyAssigns(line, name) && pyNames(line[max(len(pySets.FindString(line))-1, 0):], name)
 		}

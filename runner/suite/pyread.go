@@ -20,7 +20,7 @@ const (
 )
 
 var (
-	pyShared = regexp.MustCompile(`fixture\([^)]*scope ?= ?["'](?:class|module|package|session)[^)]*\)\s+def (\w+)\(`)
+	pyShared = regexp.MustCompile(`fixture\([^)]*scope ?= ?["'](?:class|module|package|session)[^)]*\)\s+(?:async )?def (\w+)\(`)
 	pyParam  = regexp.MustCompile(`[(,] *(\w+)(=?)`)
 )
 
