@@ -41,7 +41,7 @@ func (g *fileGuards) add(lines []string, lasts func(name string) bool) bool {
 // wantedFiles are the paths without which a test gives up before it has done anything with them: a string, or a variable.
 func wantedFiles(lines []string, lasts func(name string) bool) (paths []string) {
 	for i, line := range lines {
-		if !containsAny(line, "exists(", "isfile(", "isdir(", "is_file(", "is_dir(", "os.Stat(") {
+		if !probesIn(line) {
 			continue // the pattern takes long
 		}
 		m := probesPath.FindStringSubmatch(line)
@@ -63,6 +63,11 @@ func wantedFiles(lines []string, lasts func(name string) bool) (paths []string) 
 		}
 	}
 	return paths
+}
+
+// probesIn reports whether a text may look whether a file is there. Most do not.
+func probesIn(text string) bool {
+	return containsAny(text, "exists(", "isfile(", "isdir(", "is_file(", "is_dir(", "os.Stat(")
 }
 
 func assignsTo(line, name string) bool {

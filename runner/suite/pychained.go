@@ -65,7 +65,7 @@ func (p *pyFile) chained(text string) bool {
 		if !strings.HasPrefix(f.name, "test") {
 			continue
 		}
-		if skipsForEarlier(strings.Join(f.lines, "\n"), names) || guards.add(f.lines, func(name string) bool { return p.lasts[name] && !f.takes(name) }) {
+		if skipsForEarlier(strings.Join(f.lines, "\n"), names) || p.probes && guards.add(f.lines, func(name string) bool { return p.lasts[name] && !f.takes(name) }) {
 			return true
 		}
 		tests, names = append(tests, f), append(names, f.name)

@@ -113,7 +113,11 @@ func (m pyModules) byChance(name string, file *pyFile) bool {
 }
 
 // pyNear are the paths that the conftest.py above a file would have, and the modules beside it that it imports.
-func pyNear(name string, file *pyFile) (paths []string) {
+func pyNear(name string, file *pyFile) []string {
+	if file.near != nil {
+		return file.near
+	}
+	var paths []string
 	dir := path.Dir(name)
 	for _, word := range pyImported(file, " .,()") {
 		paths = append(paths, path.Join(dir, word+".py"))
@@ -121,7 +125,8 @@ func pyNear(name string, file *pyFile) (paths []string) {
 	for ; dir != path.Dir(dir); dir = path.Dir(dir) {
 		paths = append(paths, path.Join(dir, "conftest.py"))
 	}
-	return append(paths, path.Join(dir, "conftest.py"))
+	file.near = slices.Clip(append(paths, path.Join(dir, "conftest.py")))
+	return file.near
 }
 
 // pyImported are the words in the imports of a file, between some characters.

@@ -41,6 +41,8 @@ type pyFile struct {
 	lasts     map[string]bool        // variables that outlive a test: NAME, and .NAME of a class
 	shared    map[string]bool        // those of them that are fixtures
 	suites    map[string]bool        // what classes of tests are called
+	probes    bool                   // see [probesIn]
+	near      []string               // see [pyNear]
 }
 
 // pySource is as much of a file as can be read.
@@ -60,6 +62,7 @@ func pySource(dir *os.Root, name string) string {
 // readPython reads the text of a file, whose tests may share fixtures of other files.
 func readPython(text string, fixtures []string) *pyFile {
 	file := &pyFile{helpers: map[string]*pyFunction{}, shared: map[string]bool{}, lasts: map[string]bool{"pytest": true}, suites: map[string]bool{"self.__class__": true, "type(self)": true}}
+	file.probes = probesIn(text)
 	for _, name := range slices.Concat(fixtures, sharedFixtures(text)) {
 		file.lasts[name], file.shared[name] = true, true
 	}

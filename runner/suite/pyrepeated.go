@@ -71,7 +71,10 @@ func (p *pyFile) comparesRuns(runs map[string]int, comparers []*pyFunction) bool
 			called[f] += max((runs[test.name]+defined[test.name]-1)/defined[test.name], 1)
 			return before < 2 && called[f] >= 2
 		}
-		if slices.ContainsFunc(append(p.withFixtures(test), test), func(f *pyFunction) bool { return again(f) && p.checksKept(f) }) ||
+		helper := func(f *pyFunction) bool {
+			return again(f) && slices.ContainsFunc(f.lines, pyAsserts) && p.checksKept(f)
+		} // else it is a cache
+		if again(test) && p.checksKept(test) || slices.ContainsFunc(p.withFixtures(test), helper) ||
 			slices.ContainsFunc(comparers, func(f *pyFunction) bool { return test.calls(f.name) && again(f) }) {
 			return true
 		}

@@ -53,6 +53,10 @@ def shared(): return {}
 def assert_new(v):
     assert v not in REF
     REF[v] = True
+def cached(v):
+    if v not in REF:
+        REF[v] = load(v)
+    return REF[v]
 class TestA:
     ids = {}
     def test_a(self, n, shared, fresh, results):; `+lines, "; ", "\n        ")
@@ -76,6 +80,7 @@ func TestATestThatComparesItsRunsIsAChain(t *testing.T) {
 		"if n == 1: request.cls.out = run(n); assert self.out == run(n)":  true,
 		"assert_new(run(n))":                                              true,
 
+		"assert cached(n)":                                   false,
 		"assert checks.model(n)":                             false,
 		"errors.append(run(n))":                              false,
 		"assert REF[n] == run(n)":                            false,

@@ -16,6 +16,9 @@ var (
 
 // emptyDir is what tests call the directory that a shared fixture or setUpClass makes and puts nothing into; "" where it does not.
 func (p *pyFile) emptyDir(f *pyFunction) string {
+	if !p.shared[f.name] && !pyUp.MatchString(f.name) {
+		return ""
+	}
 	at := slices.IndexFunc(f.lines, func(line string) bool { return containsAny(line, "mktemp(", "mkdtemp(", "TemporaryDirectory(") })
 	if at < 0 {
 		return ""

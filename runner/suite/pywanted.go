@@ -13,6 +13,9 @@ type pyWant struct{ file, path string }
 
 // wants are the paths without which each function of a file gives up, as other files may name them.
 func (p *pyFile) wants() map[string][]string {
+	if !p.probes {
+		return nil
+	}
 	wants := map[string][]string{}
 	for _, f := range p.functions {
 		for _, path := range wantedFiles(f.lines, isConstant) {
