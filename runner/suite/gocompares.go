@@ -57,7 +57,8 @@ func failsTest(call *ast.CallExpr) bool {
 		return false
 	}
 	of, is := method.X.(*ast.Ident)
-	return is && of.Name != "fmt" && len(call.Args) > 0 && goFailsTest.MatchString(of.Name+"."+method.Sel.Name)
+	isText := method.Sel.Name == "Error" && len(call.Args) == 0 // of an error
+	return is && of.Name != "fmt" && !isText && goFailsTest.MatchString(of.Name+"."+method.Sel.Name)
 }
 
 func namesIn(root ast.Node) (names []string) {

@@ -58,6 +58,7 @@ func TestGoTestsThatCompareWhatTheyFindAreSeen(t *testing.T) {
 		want      bool
 	}{
 		{`if seen[v] { t.Fatal("twice") }; seen[v] = true`, "", true},
+		{`if seen[v] { t.FailNow() }; seen[v] = true`, "", true},
 		{`if _, is := seen[v]; is { t.Errorf("twice") }; seen[v] = true`, "", true},
 		{`if first == nil { first = v; return }; assert.Equal(t, first, v)`, "", true},
 		{`seen[v] = true`, `if len(seen) > 1 { code = 1 }`, true},
@@ -65,6 +66,7 @@ func TestGoTestsThatCompareWhatTheyFindAreSeen(t *testing.T) {
 		{`seen[v] = true`, `if !agree() { os.Exit(1) } }; func agree() bool { return len(seen) == 1`, true},
 
 		{`first = v; if len(first) != 1 { t.Fatal(first) }`, "", false},
+		{`if seen[v] { t.Log(err.Error()) }; seen[v] = true`, "", false},
 		{`first.Store(v); if first.Load() != 1 { t.Fatal(first) }`, "", false},
 		{`if first == nil { var err error; first, err = open(); if err != nil { t.Fatal(err) } }; use(first)`, "", false},
 		{`seen[v] = true`, `fmt.Println(seen); os.Exit(code)`, false},

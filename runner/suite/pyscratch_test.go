@@ -17,12 +17,12 @@ func TestTestsThatPassFilesByASharedDirectoryAreAChain(t *testing.T) {
 		fixture, first, second string
 		want                   bool
 	}{
-		{empty, train, skips, true},
+		{empty, "run(out)", skips, true},
 		{empty, train, loads, true},
 		{empty, "run(out)", `for f in out.glob("*.csv"):;     check(f)`, true},
 		{empty, train, `with open(out / "model", "rb") as f:;     check(f)`, true},
-		{`with TemporaryDirectory() as d:;     yield Path(d)`, train, skips, true},
-		{`d = mkdtemp(); yield d; shutil.rmtree(d)`, train, skips, true},
+		{`with TemporaryDirectory() as d:;     yield Path(d)`, train, loads, true},
+		{`d = mkdtemp(); yield d; shutil.rmtree(d)`, train, loads, true},
 
 		{`d = factory.mktemp("out"); fill(d); return d`, train, loads, false},
 		{`return Path("data")`, train, loads, false},
