@@ -61,7 +61,7 @@ func (c *pyChunk) collectPython(ctx context.Context) (labmesh.Outcome, error) {
 	if cause, message, stopped := worker.Stopped(ctx); stopped && (!s.done || s.cancelled) {
 		return labmesh.Outcome{Cause: cause, Error: message}, nil
 	}
-	list := slices.Concat(chainedFiles(c.a.Work(), s.found.cases(s.found.items)), s.found.selfSkipped(c.chunk), s.found.errors(c.chunk))
+	list := slices.Concat(chainedFiles(c.a.Work(), s.began, s.found.cases(s.found.items)), s.found.selfSkipped(c.chunk), s.found.errors(c.chunk))
 	for _, l := range s.found.selfSkipped(c.chunk) {
 		c.record(verdict{file: l.File, name: l.Name, verdict: labmesh.TestSkipped, message: l.Skipped})
 	}
@@ -118,7 +118,7 @@ func (s *session) list() worker.Collected {
 			return nil, err
 		}
 		var b bytes.Buffer
-		err = encodeCollected(&b, s.c.a.Secrets, append(chainedFiles(s.c.a.Work(), f.cases(ids)), others...), f.has(&s.c.a))
+		err = encodeCollected(&b, s.c.a.Secrets, append(chainedFiles(s.c.a.Work(), s.began, f.cases(ids)), others...), f.has(&s.c.a))
 		return b.Bytes(), err
 	}
 }

@@ -68,7 +68,7 @@ type goState struct {
 	uses     map[string]goUse // by function
 	tests    []string         // so far
 	atEnd    []string         // see [checkedAtEnd]
-	guards   fileGuards
+	texts    goTexts
 	skips    bool // one of them skips itself for want of an earlier one
 	parallel int  // of them run beside others
 	single   bool // they are not to be split, as when they use what a machine has once
@@ -85,6 +85,7 @@ func (s *goState) file(f *ast.File, source []byte) {
 
 // declare takes a declaration at the top of a test file.
 func (s *goState) declare(d ast.Decl) {
+	s.texts.declare(d)
 	if vars, ok := d.(*ast.GenDecl); ok && vars.Tok == token.VAR {
 		for _, spec := range vars.Specs {
 			for _, name := range spec.(*ast.ValueSpec).Names {
@@ -94,9 +95,9 @@ func (s *goState) declare(d ast.Decl) {
 	}
 }
 
-// chained reports whether a test reads what an earlier one has left in a variable of the test files, or they are steps.
+// chained reports whether a test reads what an earlier one has left in a variable of the test files or a file, or they are steps.
 func (s *goState) chained() bool {
-	return s.skips || areSteps(s.tests) || s.passesVariables()
+	return s.skips || areSteps(s.tests) || s.passesVariables() || s.texts.chained()
 }
 
 // passesVariables reports whether a test reads such a variable and does not replace it, or TestMain checks one in the end. The helpers
@@ -141,14 +142,16 @@ func (s *goState) test(fn *ast.FuncDecl, file *token.File, source []byte) {
 	}
 	s.uses[fn.Name.Name] = useOf(fn, file, source)
 	s.leaving[fn.Name.Name] = len(s.uses[fn.Name.Name].leaves) > 0
-	s.skips = s.skips || s.guards.add(strings.Split(text(fn), "\n"), func(name string) bool { return s.uses[fn.Name.Name].named[name] })
+	s.texts.tests = append(s.texts.tests, handedBy(fn.Name.Name, text(fn), s.uses[fn.Name.Name]))
 }
 
 // helper takes a function that is no test.
 func (s *goState) helper(fn *ast.FuncDecl, file *token.File, source []byte) {
 	s.uses[fn.Name.Name] = useOf(fn, file, source)
+	text := string(source[file.Offset(fn.Pos()):file.Offset(fn.End())])
+	s.texts.helpers = append(s.texts.helpers, handedBy(fn.Name.Name, text, s.uses[fn.Name.Name]))
 	if params := fn.Type.Params.List; len(params) > 0 && isTestingM(params[0].Type) {
-		s.atEnd = append(s.atEnd, checkedAtEnd(string(source[file.Offset(fn.Pos()):file.Offset(fn.End())]))...)
+		s.atEnd = append(s.atEnd, checkedAtEnd(text)...)
 	}
 }
 

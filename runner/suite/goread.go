@@ -26,7 +26,7 @@ func GoTests(dir string, names []string) ([]string, error) {
 // readGoTests is GoTests, and says which of them seem to leave state behind.
 func readGoTests(dir string, names []string) (all []string, state *goState, err error) {
 	var fuzz, examples []string
-	state = &goState{leaving: map[string]bool{}, declared: map[string]bool{}, uses: map[string]goUse{}}
+	state = &goState{leaving: map[string]bool{}, declared: map[string]bool{}, uses: map[string]goUse{}, texts: goTexts{dir: dir}}
 	files, shared := token.NewFileSet(), false
 	for _, name := range names {
 		at := filepath.Join(dir, name)

@@ -6,6 +6,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/labmesh/labmesh/runner/suite/handed"
 )
 
 // Tests are chained where one reads what an earlier one has left in a variable. Apart they fail, or skip themselves and hide a failure.
@@ -17,13 +20,16 @@ var (
 	pyOrders = regexp.MustCompile(`mark\.(incremental\b|dependency\([^)]*depends|depends\(|order\(|run\((order|after))`)
 	pyRaises = regexp.MustCompile(`^with [\w.]*[rR]aises\w*\(.*:$`) // what follows is to fail
 	// pySets has a variable, its attribute if any, and what is done with that.
-	pySets = regexp.MustCompile(`^(self\.__class__|type\(self\)|\w+)(\.\w+)?( ?\+?=[^=]|\[.+?\] ?\+?=[^=]|(?:\[.+?\])?\.(?:append|add|extend|update|remove|discard)\()`)
+	pySets = regexp.MustCompile(`^(self\.__class__|type\(self\)|\w+)(\.\w+)?( ?\+?=[^=]|\[.+?\] ?\+?=[^=]|(?:\[.+?\])?\.(?:append|add|extend|update|remove|discard|put|push|insert|save)\(|\.execute\w*\(f?["']+(?i:insert|update|delete) )`)
+	// pySetsByCall has a variable and the attribute that is set, or else the iterator that goes on.
+	pySetsByCall = regexp.MustCompile(`^setattr\(([\w.]+|type\(self\)), ["'](\w+)["']|(?:^|[ (])next\(([\w.]+)[,)]`)
 	// pyKeeps has the same of a call that changes it and gives a value, which may be anywhere in a line.
 	pyKeeps = regexp.MustCompile(`(self\.__class__|type\(self\)|\w+)(\.\w+)?(\.setdefault\(|\.pop(?:left\(|\(0?)\))`)
 )
 
 // chainedFiles notes on the cases of a list, whose files are below root, where they are chained, and where their names are steady.
-func chainedFiles(root string, list []collected) []collected {
+// No test has run before a time.
+func chainedFiles(root string, began time.Time, list []collected) []collected {
 	dir, err := os.OpenRoot(root)
 	if err != nil {
 		return list
@@ -32,20 +38,21 @@ func chainedFiles(root string, list []collected) []collected {
 	chained, shared, numbered := map[string]bool{}, map[string][]string{}, numberedFiles(list)
 	steady, modules, runs := map[string]bool{}, pyModules{dir, map[string]pyModule{}, map[string]*pyFile{}}, runsOf(list)
 	across := pyAcross{root: dir, leads: map[string]string{}, places: map[string]string{}}
+	sent := handed.NewSent(dir.FS(), began)
 	var files []string
 	var wants []pyWant
 	for _, one := range list {
 		if _, known := chained[one.File]; !known && strings.HasSuffix(one.File, ".py") {
 			text := pySource(dir, one.File)
 			file := readPython(text, fixturesIn(dir, path.Dir(one.File), shared))
-			chained[one.File] = file.chained(text) || modules.chains(one.File, file, runs[one.File]) || numbered[one.File] && modules.byChance(one.File, file)
+			chained[one.File] = file.chained(text, sent) || modules.chains(one.File, file, runs[one.File]) || numbered[one.File] && modules.byChance(one.File, file)
 			steady[one.File] = !modules.draws(one.File, file)
 			across.add(one.File, text, file)
 			files, wants = append(files, one.File), append(wants, modules.wantedBy(one.File, text, file)...)
 		}
 	}
 	across.joinNumbered(list)
-	across.joinWanted(files, wants)
+	across.joinWanted(files, wants, sent)
 	for i, one := range list {
 		list[i].Joins, list[i].Steady = across.leads[one.File], steady[one.File]
 		list[i].Chained = chained[one.File] || list[i].Joins != ""
@@ -54,24 +61,23 @@ func chainedFiles(root string, list []collected) []collected {
 }
 
 // chained reports whether some tests in the text of the file are chained, or marks put them in an order.
-func (p *pyFile) chained(text string) bool {
+func (p *pyFile) chained(text string, sent *handed.Sent) bool {
 	if pyOrders.MatchString(text) {
 		return true
 	}
 	var tests []*pyFunction
 	var names []string
-	var guards fileGuards
 	for _, f := range p.functions {
 		if !strings.HasPrefix(f.name, "test") {
 			continue
 		}
-		if skipsForEarlier(strings.Join(f.lines, "\n"), names) || p.probes && guards.add(f.lines, func(name string) bool { return p.lasts[name] && !f.takes(name) }) {
+		if skipsForEarlier(strings.Join(f.lines, "\n"), names) {
 			return true
 		}
 		tests, names = append(tests, f), append(names, f.name)
 	}
 	return areSteps(names) || slices.ContainsFunc(p.functions, (*pyFunction).setsAndSkips) || slices.ContainsFunc(p.functions, p.clearsAfterTests) ||
-		p.passesVariables(tests, p.helpersOf) || p.passesByName(tests) ||
+		p.passesVariables(tests, p.helpersOf) || p.asHanded().Chained(p.asHanded().tests, sent) ||
 		slices.ContainsFunc(p.functions, p.helperKeeps) && p.passesVariables(tests, p.withFixtures)
 }
 
@@ -146,10 +152,18 @@ var pyLasting = strings.NewReplacer("request.cls.", "self.__class__.", "request.
 	"request.config.", "self.__class__.", "pytestconfig.", "self.__class__.")
 
 // pyStatement is a line without a condition before it, and with the first alone of several attributes that it assigns.
+// What setattr and next do it says as an assignment and a method would.
 func pyStatement(line string) string {
 	if strings.HasPrefix(line, "if ") || strings.HasPrefix(line, "else: ") {
 		if _, then, has := strings.Cut(line, ": "); has && !strings.HasSuffix(line, ":") {
 			line = then
+		}
+	}
+	if containsAny(line, "setattr(", "next(") {
+		if m := pySetsByCall.FindStringSubmatch(line); m != nil && m[3] != "" {
+			return m[3] + ".pop()"
+		} else if m != nil {
+			line = m[1] + "." + m[2] + " = _"
 		}
 	}
 	if containsAny(line, "request.", "pytestconfig.") {

@@ -6,8 +6,11 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/fstest"
+	"time"
 
 	"github.com/labmesh/labmesh/internal/must"
+	"github.com/labmesh/labmesh/runner/suite/handed"
 )
 
 // steps is a file with two tests, whose lines are parted by "; ".
@@ -74,10 +77,16 @@ func TestPythonTestsThatBuildOnOneAnotherAreSeen(t *testing.T) {
 		{"OUT.write_text(create())", "delete(OUT.read_text())", true},
 		{"create()", "if not users(): pytest.skip('no user was created')", true},
 		{"create()", "if not users(): self.skipTest(; \"needs test_first\")", true},
+		{"setattr(type(self), 'user', create())", "delete(self.user)", true},
+		{"assert next(STATE) == 0", "assert next(STATE) == 1", true},
+		{"shared.put('a', 1)", "assert shared.get('a')", true},
+		{"shared.execute('INSERT INTO t VALUES (1)')", "for row in shared.execute('SELECT a FROM t'): check(row)", true},
 		{"pass\n    def row(cls, case):; cls.flags = case; pytest.skip('options')", "self.row(case)", true},
 
 		{"os.environ['ID'] = '1'; del os.environ['ID']", "assert not os.getenv('ID')", false},
 		{"self.user, self.key = create()", "delete(self.user)", false},
+		{"shared.execute('SELECT 1')", "shared.execute('SELECT 2')", false},
+		{"monkeypatch.setattr(STATE, 'id', 1)", "use(STATE.id)", false},
 		{"use(cached())", "use(cached())", false},
 		{"remember(1)", "remember(2); assert recall()", false},
 		{"other.remember(1)", "assert recall()", false},
@@ -136,7 +145,7 @@ func FuzzAnyTextCanBeLookedAtForChains(f *testing.F) {
 		for _, name := range []string{"conftest.py", "test_a.py", "test_b.py"} {
 			must.Do(t, os.WriteFile(filepath.Join(root, name), []byte(text), 0o600))
 		}
-		chainedFiles(root, []collected{{File: "test_a.py", Name: "test_0"}, {File: "test_b.py"}})
+		chainedFiles(root, time.Now(), []collected{{File: "test_a.py", Name: "test_0"}, {File: "test_b.py"}})
 	})
 }
 
@@ -148,13 +157,15 @@ func BenchmarkChainsOfAGeneratedFile(b *testing.B) {
 		must.Do(b, os.WriteFile(filepath.Join(root, "test_a.py"), []byte(text), 0o600))
 		b.Run(strconv.Itoa(lines), func(b *testing.B) {
 			for b.Loop() {
-				chainedFiles(root, []collected{{File: "test_a.py", Name: "test_0"}})
+				chainedFiles(root, time.Now(), []collected{{File: "test_a.py", Name: "test_0"}})
 			}
 		})
 	}
 }
 
-func pyChained(text string) bool { return readPython(text, nil).chained(text) }
+func pyChained(text string) bool {
+	return readPython(text, nil).chained(text, handed.NewSent(fstest.MapFS{}, time.Now()))
+}
 
 func TestATearDownThatCountsOnWhatTestsMadeChainsThem(t *testing.T) {
 	t.Parallel()

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/labmesh/labmesh/runner/suite/handed"
 )
 
 // pytest numbers the parameters that have no name. Where chance orders them, a number means another case in each interpreter: only
@@ -74,7 +76,7 @@ type pyModule struct {
 	draws     bool
 	fixtures  []*pyFunction // that tests share
 	comparers []*pyFunction
-	wants     map[string][]string // see [pyFile.wants]
+	wants     map[string][]handed.Look // see [pyFile.wants]
 }
 
 // near reads a module, once.

@@ -6,13 +6,10 @@ import (
 	"strings"
 )
 
-// What Python tests leave to one another by way of the functions of their file, or by name: in files, the environment and the cache of pytest.
+// What Python tests leave to one another by way of the functions of their file.
 
 var (
-	pyWrites = regexp.MustCompile(`(?:^|[^\w.])open\((\w+|["'][^"']+["']), (?:mode=)?["'][wx]|^(?:Path\()?(\w+|["'][^"']+["'])\)?\.write_(?:text|bytes)\(|` +
-		`^os\.environ\[(["']\w+["'])\] ?=[^=]|config\.cache\.set\((["'][^"']+["'])`)
 	pyRemoves = regexp.MustCompile(`\b(remove|unlink|rmtree|chdir|isolated_filesystem|del|pop|finally)\b`)
-	pyLoads   = regexp.MustCompile(`\b(open|exists|is_?file|read_\w+|load\w*|getenv|(environ|cache)\.get)\(|environ\[`)
 	pyUp      = regexp.MustCompile(`^(?i:set_?up_?(class|module))$`)
 	pyDown    = regexp.MustCompile(`^(?i:tear_?down_?(class|module))$`)
 	pyClears  = regexp.MustCompile(`^(?:os\.(?:remove|unlink|rmdir)|(?:shutil\.)?rmtree)\(([A-Z_]+|["'][^"']+["'])\)`)
@@ -70,24 +67,6 @@ func (f *pyFunction) setsAndSkips() bool {
 	return false
 }
 
-// passesByName reports whether a test reads a file or a key that an earlier one has written and left, and whose name is fixed.
-func (p *pyFile) passesByName(tests []*pyFunction) bool {
-	var left []string
-	for _, f := range tests {
-		written := p.writes(f)
-		for _, path := range left {
-			first := slices.IndexFunc(f.lines, func(line string) bool { return pyNames(line, path) })
-			if first >= 0 && pyLoads.MatchString(f.lines[first]) && !slices.Contains(written, path) {
-				return true
-			}
-		}
-		if len(written) > 0 && len(left) < pyLeftMax && !slices.ContainsFunc(f.lines, pyRemoves.MatchString) {
-			left = append(left, written...)
-		}
-	}
-	return false
-}
-
 // clearsAfterTests reports whether a function that runs after several tests removes a file that only tests may have made, and counts on it.
 func (p *pyFile) clearsAfterTests(down *pyFunction) bool {
 	if !pyDown.MatchString(down.name) || slices.ContainsFunc(down.lines, pyGuards.MatchString) {
@@ -99,19 +78,4 @@ func (p *pyFile) clearsAfterTests(down *pyFunction) bool {
 			return strings.HasPrefix(strings.ToLower(up.name), "setup") && pyNames(strings.Join(up.lines, "\n"), m[1])
 		})
 	})
-}
-
-// writes are the files and keys that a function writes, as its source names them.
-func (p *pyFile) writes(f *pyFunction) (paths []string) {
-	for _, line := range f.lines {
-		if !containsAny(line, "open(", ".write_", "environ[", "cache.set(") {
-			continue // the pattern takes long
-		}
-		if m := pyWrites.FindStringSubmatch(line); m != nil {
-			if path := strings.Join(m[1:], ""); strings.ContainsAny(path, `"'`) || p.lasts[path] && !f.assigns(path) {
-				paths = append(paths, path)
-			}
-		}
-	}
-	return paths
 }

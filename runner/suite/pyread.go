@@ -22,6 +22,8 @@ const (
 var (
 	pyShared = regexp.MustCompile(`fixture\([^)]*scope ?= ?["'](?:class|module|package|session)[^)]*\)\s+(?:async )?def (\w+)\(`)
 	pyParam  = regexp.MustCompile(`[(,] *(\w+)(=?)`)
+	// pySkipsIf has a condition that is a string. Pytest evaluates that when the test begins.
+	pySkipsIf = regexp.MustCompile(`skipif\((?:"([^"]+)"|'([^']+)')`)
 )
 
 // pyFunction is a function or method, with the lines of its body.
@@ -41,7 +43,7 @@ type pyFile struct {
 	lasts     map[string]bool        // variables that outlive a test: NAME, and .NAME of a class
 	shared    map[string]bool        // those of them that are fixtures
 	suites    map[string]bool        // what classes of tests are called
-	probes    bool                   // see [probesIn]
+	handed    *pyHanded              // see [pyFile.asHanded]
 	near      []string               // see [pyNear]
 }
 
@@ -62,12 +64,11 @@ func pySource(dir *os.Root, name string) string {
 // readPython reads the text of a file, whose tests may share fixtures of other files.
 func readPython(text string, fixtures []string) *pyFile {
 	file := &pyFile{helpers: map[string]*pyFunction{}, shared: map[string]bool{}, lasts: map[string]bool{"pytest": true}, suites: map[string]bool{"self.__class__": true, "type(self)": true}}
-	file.probes = probesIn(text)
 	for _, name := range slices.Concat(fixtures, sharedFixtures(text)) {
 		file.lasts[name], file.shared[name] = true, true
 	}
 	var open *pyFunction
-	depth, class, quotes := 0, "", 0
+	depth, class, mark, quotes := 0, "", "", 0
 	heading := false // the parameters of open go on
 	for whole := range strings.Lines(text) {
 		line, quoted := strings.TrimSpace(whole), quotes%2 == 1
@@ -96,6 +97,10 @@ func readPython(text string, fixtures []string) *pyFile {
 			name, _ := firstWord(rest)
 			signature, body, _ := strings.Cut(rest, "): ")
 			open, depth = &pyFunction{name: name, signature: signature, lines: []string{body}}, indent
+			if m := pySkipsIf.FindStringSubmatch(mark); m != nil {
+				open.lines = append(open.lines, "if "+m[1]+m[2]+": skip()")
+			}
+			mark = ""
 			heading = quotes%2 == 0 && (strings.HasSuffix(line, "(") || strings.HasSuffix(line, ","))
 			if _, again := file.helpers[name]; again {
 				file.helpers[name] = nil
@@ -105,6 +110,8 @@ func readPython(text string, fixtures []string) *pyFile {
 			file.functions = append(file.functions, open)
 			file.lasts[name] = file.lasts[name] || indent == 0 && strings.HasPrefix(name, "test") // it may have attributes
 			file.suites[class] = file.suites[class] || indent > 0 && strings.HasPrefix(name, "test")
+		case strings.HasPrefix(line, "@") && strings.Contains(line, "skipif("):
+			mark = line
 		case word == "class":
 			class, _ = firstWord(rest)
 			file.lasts[class] = true

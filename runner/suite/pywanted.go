@@ -1,97 +1,105 @@
 package suite
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/labmesh/labmesh/runner/suite/handed"
 )
 
-// The steps of a pipeline may be in several files: test_train.py saves a model, and a test or fixture for test_use.py skips without it.
+// The steps of a pipeline may be in several files: test_train.py saves a model, and a test or fixture for test_use.py loads it.
 
-// pyWant is a path without which tests of a file give up: a string without its quotes, or a constant that it imports.
-type pyWant struct{ file, path string }
+var pySetUps = []string{"setUpModule", "setup_module", "setUpClass", "setup_class", "setUp", "setup_method", "setup_function"}
 
-// wants are the paths without which each function of a file gives up, as other files may name them.
-func (p *pyFile) wants() map[string][]string {
-	if !p.probes {
-		return nil
+// pyWant is what tests of a file look for.
+type pyWant struct {
+	file string
+	handed.Look
+}
+
+// pyHanded is a file as package handed reads it.
+type pyHanded struct {
+	*handed.Source
+	tests, helpers []*handed.Function
+}
+
+func (p *pyFile) asHanded() *pyHanded {
+	if p.handed != nil {
+		return p.handed
 	}
-	wants := map[string][]string{}
+	h := &pyHanded{}
 	for _, f := range p.functions {
-		for _, path := range wantedFiles(f.lines, isConstant) {
-			if at := slices.IndexFunc(p.outer, func(line string) bool { return assignsTo(line, path) }); at >= 0 {
-				texts := pathText.FindAllString(p.outer[at], -1)
-				path = strings.Join(texts[max(len(texts)-1, 0):], "")
-			}
-			bare := strings.Trim(path, `"'`)
-			if isConstant(path) || strings.LastIndexAny(bare, "./") > 0 && (bare[0] != '/' || strings.HasPrefix(bare, "/tmp/")) {
-				wants[f.name] = append(wants[f.name], bare)
+		one := &handed.Function{Name: f.name, Lines: f.lines, Shares: func(name string) bool {
+			return p.shared[name] || p.lasts[name] && !f.takes(name) || handed.IsConstant(name)
+		}}
+		if !strings.HasPrefix(f.name, "test") {
+			h.helpers = append(h.helpers, one)
+			continue
+		}
+		one.After = slices.Concat(pySetUps, strings.FieldsFunc(f.signature, isNoWord))
+		h.tests = append(h.tests, one)
+	}
+	h.Source, p.handed = handed.NewSource(p.outer, h.helpers), h
+	return h
+}
+
+// wants are what each function of a file looks for, as far as other files may mean the same by its name.
+func (p *pyFile) wants() map[string][]handed.Look {
+	wants, h := map[string][]handed.Look{}, p.asHanded()
+	for _, f := range slices.Concat(h.tests, h.helpers) {
+		for _, l := range h.Looks(f) {
+			variable, is := strings.CutPrefix(l.Path, "$")
+			if is && handed.IsConstant(variable) || !is && strings.LastIndexAny(l.Path, "./") > 0 {
+				wants[f.Name] = append(wants[f.Name], l)
 			}
 		}
 	}
 	return wants
 }
 
-func isConstant(name string) bool {
-	return name != strings.ToLower(name) && name == strings.ToUpper(name) && !strings.ContainsFunc(name, isNoWord)
-}
-
-// wantedBy are the paths that a file of tests wants, also by the functions of modules near it that its text names.
+// wantedBy are those of a file of tests, also by the functions of modules near it that its text names.
 func (m pyModules) wantedBy(name, text string, file *pyFile) (wants []pyWant) {
-	paths := slices.Concat(slices.Collect(maps.Values(file.wants()))...)
-	for _, other := range pyNear(name, file) {
-		for function, of := range m.near(other).wants {
-			if pyNames(text, function) {
-				paths = append(paths, of...)
+	add := func(of map[string][]handed.Look, all bool) {
+		for _, function := range slices.Sorted(maps.Keys(of)) {
+			for _, l := range of[function] {
+				if want := (pyWant{name, l}); !slices.Contains(wants, want) && len(wants) < pyLeftMax && (all || pyNames(text, function)) {
+					wants = append(wants, want)
+				}
 			}
 		}
 	}
-	slices.Sort(paths)
-	for _, path := range slices.Compact(paths) {
-		wants = append(wants, pyWant{name, path})
+	add(file.wants(), true)
+	for _, other := range pyNear(name, file) {
+		add(m.near(other).wants, false)
 	}
 	return wants
 }
 
-// joinWanted chains the files that want a path with the first that seems to make it, where that is no later one.
-func (a *pyAcross) joinWanted(files []string, wants []pyWant) {
-	wants = slices.DeleteFunc(wants, func(w pyWant) bool { _, err := a.root.Stat(w.path); return err == nil })
+// joinWanted chains the files that want something with the first that seems to make it, where that is no later one.
+func (a *pyAcross) joinWanted(files []string, wants []pyWant, sent *handed.Sent) {
+	wants = slices.DeleteFunc(wants, func(w pyWant) bool { return sent.MayHave(w.Look) })
+	slices.SortStableFunc(wants, func(a, b pyWant) int { return cmp.Compare(b.Need, a.Need) }) // first those that would go unnoticed
 	wants = wants[:min(len(wants), pyLeftMax)]
 	for _, name := range files {
 		if len(wants) == 0 {
 			return
 		}
 		text := pySource(a.root, name)
+		var h *pyHanded
 		wants = slices.DeleteFunc(wants, func(w pyWant) bool {
-			made := strings.Contains(text, w.path) && readPython(text, nil).makes(w.path)
+			if !strings.Contains(text, w.Stem()) {
+				return w.file == name
+			}
+			if h == nil {
+				h = readPython(text, nil).asHanded()
+			}
+			made := slices.ContainsFunc(h.tests, func(test *handed.Function) bool { return h.Uses(test).Leaves(w.Look, sent) })
 			if made {
 				a.join(name, w.file)
 			}
 			return made || w.file == name
 		})
 	}
-}
-
-// makes reports whether a test does something else with a path than to look at it, outside of its own temporary directory.
-func (p *pyFile) makes(path string) bool {
-	names := []string{`"` + path + `"`, "'" + path + "'"}
-	in := func(line string) bool {
-		return slices.ContainsFunc(names, func(name string) bool { return pyNames(line, name) })
-	}
-	if isConstant(path) {
-		names = []string{path}
-	}
-	for _, line := range p.outer {
-		if word, _ := firstWord(line); in(line) && assignsTo(line, word) {
-			if word == path {
-				return false // its own of that name
-			}
-			names = append(names, word)
-		}
-	}
-	return slices.ContainsFunc(p.functions, func(test *pyFunction) bool {
-		at := slices.IndexFunc(test.lines, in)
-		return at >= 0 && strings.HasPrefix(test.name, "test") && !pyLooksAt.MatchString(test.lines[at]) &&
-			!containsAny(test.signature, "tmp", "temp") && wantedFiles(test.lines, isConstant) == nil
-	})
 }

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/labmesh/labmesh/internal/must"
 )
@@ -24,6 +25,8 @@ func TestFilesThatPassAFileOnAreOneChain(t *testing.T) {
 		{saves, "def test_c(model):; use(model)", true},
 		{"OUT = HERE / 'm.pt'\ndef test_a():; run(['train', OUT])", "M = Path('m.pt')\nclass T:; def setUp(self):;     if not M.exists():;         self.skipTest('no')", true},
 		{"from paths import OUT\ndef test_a():; train(OUT)", "from paths import OUT\ndef test_c():; if not OUT.exists():;     return", true},
+		{"def test_a(n):; save(f'out/{n}.json')", "def test_c():; for f in Path('out').glob('*.json'):;     check(f)", true},
+		{saves, "def test_c():; check(torch.load('m.pt'))", true},
 
 		{wants, saves, false},
 		{wants, wants, false},
@@ -37,9 +40,23 @@ func TestFilesThatPassAFileOnAreOneChain(t *testing.T) {
 		for name, text := range map[string]string{"conftest.py": conftest, "test_a.py": c.first, "test_b.py": "def test_b(): pass", "test_c.py": c.last} {
 			must.Do(t, os.WriteFile(filepath.Join(root, name), []byte(strings.ReplaceAll(text, "; ", "\n    ")), 0o600))
 		}
-		list := chainedFiles(root, []collected{{File: "test_a.py"}, {File: "test_b.py"}, {File: "test_c.py"}})
+		list := chainedFiles(root, time.Now(), []collected{{File: "test_a.py"}, {File: "test_b.py"}, {File: "test_c.py"}})
 		if (list[2].Joins == "test_a.py") != c.want || list[0].Chained != c.want || list[1].Chained {
 			t.Errorf("%+v: %+v", c, list)
 		}
+	}
+}
+
+func TestAFileThatATestHasJustMadeDoesNotCountAsSent(t *testing.T) {
+	t.Parallel()
+	root, began := t.TempDir(), time.Now().Add(-time.Minute)
+	for name, text := range map[string]string{
+		"test_a.py": "def test_a():\n    train('m.pt')", "m.pt": "",
+		"test_b.py": "def test_b():\n    if not os.path.exists('m.pt'):\n        return",
+	} {
+		must.Do(t, os.WriteFile(filepath.Join(root, name), []byte(text), 0o600))
+	}
+	if list := chainedFiles(root, began, []collected{{File: "test_a.py"}, {File: "test_b.py"}}); list[1].Joins != "test_a.py" {
+		t.Errorf("%+v", list)
 	}
 }

@@ -86,6 +86,7 @@ type session struct {
 	cases map[string]bool // that it was to run; of a share, once it has named them
 	plan  plan
 	found found
+	began time.Time
 
 	running   string
 	down      string    // what tests share and is being torn down
@@ -147,7 +148,7 @@ type found struct {
 }
 
 func newSession(c *pyChunk, cases []string) *session {
-	s := &session{c: c, cases: make(map[string]bool, len(cases)), found: found{ties: map[string]int{}, marked: map[string]bool{}, excused: map[string]bool{}, broken: map[string]string{}, skipped: map[string]string{}}, seen: c.printed(), output: newTestOutput(c), bad: c.badCases()}
+	s := &session{c: c, began: time.Now(), cases: make(map[string]bool, len(cases)), found: found{ties: map[string]int{}, marked: map[string]bool{}, excused: map[string]bool{}, broken: map[string]string{}, skipped: map[string]string{}}, seen: c.printed(), output: newTestOutput(c), bad: c.badCases()}
 	for _, id := range cases {
 		if s.cases[id] = true; c.ended[id] {
 			s.ended++ // it runs again for a port: how the interpreter ends still counts

@@ -1,0 +1,168 @@
+package handed
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var (
+	assigns = regexp.MustCompile(`^(?:self\.|cls\.)?(\w+)(?:: \w+)? :?$`) // up to the =
+	// setsKey and getsKey have a variable of the environment, or a key in the cache of pytest.
+	setsKey = regexp.MustCompile(`^os\.environ\[["'](\w+)["']\] ?=[^=]|(?:environ\.setdefault|os\.Setenv|config\.cache\.set)\(["']([^"']+)`)
+	getsKey = regexp.MustCompile(`(?:environ\[|(?:environ\.get|[gG]etenv|LookupEnv|cache\.get)\()["']([^"']+)|["'](\w+)["'] (?:not )?in os\.environ`)
+)
+
+// reader goes through the lines of a function.
+type reader struct {
+	*Source
+	*Function
+	Uses
+	at     int
+	own    map[string]value // what it has assigned
+	called []string         // helpers so far
+}
+
+func (r *reader) read() {
+	for _, name := range r.After {
+		r.call(name)
+	}
+	later := false
+	for r.at = range r.Lines {
+		text := r.Lines[r.at]
+		if containsAny(text, "hdir(", "isolated_filesystem(") {
+			break // its paths lead elsewhere from here on
+		}
+		if r.keys(text); len(r.made) > r.tidied && tidies(text) {
+			r.tidied = len(r.made)
+		}
+		r.line(text)
+		later = later || containsAny(text, "finally:", "defer func", "defer os.", "Cleanup(", "addfinalizer(")
+	}
+	if later {
+		r.tidied = len(r.made)
+	}
+}
+
+// call takes what the helpers of a name do for the function's own.
+func (r *reader) call(name string) {
+	if len(r.helpers[name]) == 0 || len(r.called) == helpersMax || slices.Contains(r.called, name) {
+		return
+	}
+	r.called = append(r.called, name)
+	for _, helper := range r.helpers[name] {
+		uses := r.Source.Uses(helper)
+		for _, l := range uses.looks {
+			r.look(l)
+		}
+		for _, m := range uses.made {
+			r.make(m)
+		}
+	}
+}
+
+func (r *reader) line(text string) {
+	if len(text) > lineMax {
+		return
+	}
+	l, name := line{rest: text, lookUp: r.lookUp, note: r.note}, ""
+	if target, rest, has := strings.Cut(text, "= "); has && !strings.Contains(target, "(") {
+		if m := assigns.FindStringSubmatch(target); m != nil {
+			name, l.rest = m[1], rest
+		}
+	}
+	if anyCall(text, r.guards) {
+		l.note = func(_ verb, v value) { r.look(Look{Path: v.name(), Need: Wants}) }
+	}
+	items := l.items()
+	if name == "" || len(items) != 1 {
+		l.each(names, items)
+		items = []value{{}}
+	}
+	r.own[name] = items[0]
+	for name := range calls(text) {
+		r.call(name)
+	}
+}
+
+func (r *reader) lookUp(name string) value {
+	bare := strings.TrimPrefix(name, ".")
+	if v, is := r.own[bare]; is {
+		return v
+	}
+	switch {
+	case ofProject[name]:
+		return project
+	case name == "" || !r.Shares(name):
+		return value{}
+	}
+	return cmp.Or(r.values[bare], value{true, "$" + bare})
+}
+
+// note takes what the line at hand does with a path.
+func (r *reader) note(does verb, v value) {
+	if !v.known {
+		return
+	}
+	path := v.name()
+	if (does == saves || does == loads) && !strings.ContainsAny(path, "./$") {
+		does = names
+	}
+	switch {
+	case path == "" || does == removes:
+	case does == names || does == writes || does == saves:
+		r.make(made{path, does != names})
+	case givesUpAt(r.Lines, r.at):
+		r.look(Look{Path: path, Need: Wants})
+	case does == lists || does == probes && checksIfThere(r.Lines, r.at):
+		r.look(Look{Path: path, Need: Checks})
+	case does != probes || strings.HasPrefix(r.Lines[r.at], "assert ") && !strings.HasPrefix(r.Lines[r.at], "assert not "):
+		r.look(Look{Path: path, Need: Reads})
+	}
+}
+
+func hasKey(text string) bool {
+	return containsAny(text, "environ", "etenv(", "Env(", "cache.")
+}
+
+func (r *reader) keys(text string) {
+	if !hasKey(text) {
+		return
+	}
+	if m := setsKey.FindStringSubmatch(text); m != nil {
+		r.make(made{"=" + m[1] + m[2], true})
+	} else if m := getsKey.FindStringSubmatch(text); m != nil {
+		r.look(Look{Path: "=" + m[1] + m[2], Need: Reads})
+	}
+}
+
+// tidies reports whether nothing may be left after a line of what came before.
+func tidies(text string) bool {
+	return strings.HasPrefix(text, "del ") || containsAny(text, "remove(", "unlink(", "rmtree(", "Remove(", "RemoveAll(", "Unsetenv(", "Clearenv(", "environ.pop(")
+}
+
+func givesUp(text string) bool {
+	return text == "return" || containsAny(text, "skip(", "Skip(", "Skipf(", "skipTest(", "SkipTest(", "SkipNow(")
+}
+
+// givesUpAt reports whether a function skips itself or returns right after a line, or for an exception there.
+func givesUpAt(lines []string, at int) bool {
+	soon := func(from, n int) []string { return lines[from:min(from+n, len(lines))] }
+	if slices.ContainsFunc(soon(at, 3), givesUp) {
+		return true
+	}
+	except := slices.IndexFunc(soon(at, 5), func(text string) bool { return strings.HasPrefix(text, "except") })
+	return except > 0 && slices.ContainsFunc(soon(at+except, 2), givesUp)
+}
+
+// checksIfThere reports whether a line lets the next ones run only where a file is there, and not to remove it.
+func checksIfThere(lines []string, at int) bool {
+	text := lines[at]
+	return strings.HasPrefix(text, "if ") && !strings.Contains(text, "not ") && (strings.HasSuffix(text, ":") || strings.Contains(text, "== nil")) &&
+		!slices.ContainsFunc(lines[at:min(at+2, len(lines))], tidies)
+}
+
+func containsAny(text string, pieces ...string) bool {
+	return slices.ContainsFunc(pieces, func(piece string) bool { return strings.Contains(text, piece) })
+}
