@@ -45,7 +45,7 @@ func TestAGoTestThatWantsTheFileOfAnEarlierOneIsChained(t *testing.T) {
 		"path := filepath.Join(dir, \"model.bin\")\n if _, err := os.Stat(path)" + skips: true,
 		`if _, err := os.ReadFile(modelFile)` + skips:                                    true,
 		`if _, err := os.Stat(nil)` + skips:                                              false,
-		`if _, err := os.Stat("a_test.go")` + skips:                                      false, // it was sent
+		`if _, err := filepath.Glob("*.go")` + skips:                                     false, // it was sent
 		`if _, err := os.Stat("data.bin")` + skips:                                       false,
 		"for _, name := range all() {\n if _, err := os.Stat(name)" + skips + "}":        false,
 	} {

@@ -16,6 +16,7 @@ var pySetUps = []string{"setUpModule", "setup_module", "setUpClass", "setup_clas
 // pyWant is what tests of a file look for.
 type pyWant struct {
 	file string
+	own  bool // and not of a module near it: the tests of the file have been held against it
 	handed.Look
 }
 
@@ -61,10 +62,10 @@ func (p *pyFile) wants() map[string][]handed.Look {
 
 // wantedBy are those of a file of tests, also by the functions of modules near it that its text names.
 func (m pyModules) wantedBy(name, text string, file *pyFile) (wants []pyWant) {
-	add := func(of map[string][]handed.Look, all bool) {
+	add := func(of map[string][]handed.Look, own bool) {
 		for _, function := range slices.Sorted(maps.Keys(of)) {
 			for _, l := range of[function] {
-				if want := (pyWant{name, l}); !slices.Contains(wants, want) && len(wants) < pyLeftMax && (all || pyNames(text, function)) {
+				if want := (pyWant{name, own, l}); !slices.Contains(wants, want) && len(wants) < pyLeftMax && (own || pyNames(text, function)) {
 					wants = append(wants, want)
 				}
 			}
@@ -89,7 +90,7 @@ func (a *pyAcross) joinWanted(files []string, wants []pyWant, sent *handed.Sent)
 		text := pySource(a.root, name)
 		var h *pyHanded
 		wants = slices.DeleteFunc(wants, func(w pyWant) bool {
-			if !strings.Contains(text, w.Stem()) {
+			if w.own && w.file == name || !strings.Contains(text, w.Stem()) {
 				return w.file == name
 			}
 			if h == nil {

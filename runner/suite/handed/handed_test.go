@@ -37,6 +37,7 @@ func TestATestThatNeedsWhatAnEarlierOneLeavesIsChained(t *testing.T) {
 		{`Path("gen.py").write_text(code)`, `gen = pytest.importorskip("gen")`},
 		{`(DIR / "a.txt").touch()`, `assert os.path.exists(f"{DIR}/a.txt")`},
 		{`train()`, `np.load("m.npy")`},
+		{strings.Repeat(`add("word") | `, 200) + `save("m.npy")`, `np.load("m.npy")`},
 		{`os.Setenv("JOB", id)`, `if os.Getenv("JOB") == "" {`},
 		{`os.environ.setdefault("JOB", id)`, `if "JOB" not in os.environ:`},
 		// It would check nothing.
@@ -47,12 +48,14 @@ func TestATestThatNeedsWhatAnEarlierOneLeavesIsChained(t *testing.T) {
 		{`run("epoch1.ckpt")`, `found = sorted(Path(".").glob("*.ckpt"))`},
 		{`run("m.txt")`, `if os.path.exists("m.txt"): | check()`},
 		{`run("m.txt")`, `if _, err := os.Stat("m.txt"); err == nil { | check()`},
+		{`run("/tmp/out/m.txt")`, `os.listdir("/tmp/out")`},
+		{`defer func() { f.Close() }() | run("out")`, `os.ReadDir("out")`},
 		// It would skip itself.
 		{`run("m.txt")`, `try: | m = open("m.txt").read() | m += 1 | except OSError: | pytest.skip("none")`},
 		{`run("m.txt")`, `b, err := os.ReadFile("m.txt") | if err != nil { | t.Skip(err)`},
 		{`run("m.txt") | os.remove("other")`, `need("m.txt")`},
 		{`train()`, `use(model())`},
-		{`run("/tmp/m.txt")`, `need("/tmp/m.txt")`},
+		{`run("old.txt")`, `need("old.txt")`},
 	} {
 		if !chained(c[0], c[1]) {
 			t.Errorf("not seen: %q", c)
@@ -65,9 +68,9 @@ func TestTestsThatOnlyNameTheSamePathAreNotChained(t *testing.T) {
 	for _, c := range [][2]string{
 		{`parse("data/a.json")`, `for f in glob.glob("data/*.json"):`},
 		{`os.WriteFile("data/" + name + ".json", want, 0o644)`, `all, _ := filepath.Glob("data/*.json")`},
-		{`parse("old.txt")`, `need("old.txt")`},
-		{`parse("/dev/kvm")`, `need("/dev/kvm")`},
-		{`parse("../data/b.json")`, `need("../data/b.json")`},
+		{`parse("tests/old.txt")`, `need("old.txt")`},
+		{`parse("/dev/kvm")`, `os.listdir("/dev")`},
+		{`parse("../data/b.json")`, `os.listdir("../data")`},
 		{`parse("data/" + name)`, `need("data/large.json")`},
 		{`parse(DIR)`, `for f in os.listdir(DIR):`},
 		{`parse("missing.txt")`, `open("missing.txt")`},

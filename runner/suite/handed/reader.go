@@ -28,7 +28,7 @@ func (r *reader) read() {
 	for _, name := range r.After {
 		r.call(name)
 	}
-	later := false
+	deferred, later := false, false // whether what follows may run at its end, and whether that tidies
 	for r.at = range r.Lines {
 		text := r.Lines[r.at]
 		if containsAny(text, "hdir(", "isolated_filesystem(") {
@@ -38,7 +38,8 @@ func (r *reader) read() {
 			r.tidied = len(r.made)
 		}
 		r.line(text)
-		later = later || containsAny(text, "finally:", "defer func", "defer os.", "Cleanup(", "addfinalizer(")
+		deferred = deferred || strings.HasPrefix(text, "defer ")
+		later = later || deferred && tidies(text) || containsAny(text, "Cleanup(", "addfinalizer(")
 	}
 	if later {
 		r.tidied = len(r.made)

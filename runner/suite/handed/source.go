@@ -90,8 +90,9 @@ func (s *Source) Uses(f *Function) Uses {
 func (s *Source) mayLook(f *Function) bool {
 	if f.looks == nil {
 		f.looks = new(false)
-		looks := func(name string) bool { return verbOf(name).looks() || slices.ContainsFunc(s.helpers[name], s.mayLook) }
-		*f.looks = slices.ContainsFunc(f.After, looks) || slices.ContainsFunc(f.Lines, func(text string) bool { return anyCall(text, looks) || hasKey(text) })
+		helps := func(name string) bool { return slices.ContainsFunc(s.helpers[name], s.mayLook) }
+		looks := func(name string) bool { return verbOf(name).looks() || helps(name) }
+		*f.looks = slices.ContainsFunc(f.After, helps) || slices.ContainsFunc(f.Lines, func(text string) bool { return anyCall(text, looks) || hasKey(text) })
 	}
 	return *f.looks
 }

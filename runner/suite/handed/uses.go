@@ -24,6 +24,9 @@ type Look struct {
 
 // Stem is a text that a file has where it spells out the path.
 func (l Look) Stem() string {
+	if !strings.Contains(l.Path, "*") {
+		return strings.TrimLeft(path.Base(l.Path), "$=")
+	}
 	pieces := strings.FieldsFunc(l.Path, func(r rune) bool { return strings.ContainsRune("/*?$=", r) })
 	return slices.MaxFunc(append(pieces, ""), func(a, b string) int { return len(a) - len(b) })
 }
@@ -48,13 +51,13 @@ func (u *Uses) look(l Look) {
 }
 
 func (u *Uses) make(m made) {
-	if len(u.made) < usesMax && !slices.ContainsFunc(u.looks, func(l Look) bool { return finds(l.Path, m.path) }) {
+	if room := len(u.made) < usesMax || m.written && len(u.made) < 2*usesMax; room && !slices.ContainsFunc(u.looks, func(l Look) bool { return finds(l.Path, m.path) }) {
 		u.made = append(u.made, m)
 	}
 }
 
 // Leaves reports whether the function seems to leave what a later one looks for. That it names a file is enough where that would miss
-// it without a word, and the file was not sent.
+// it without a word: by that very path, or else if no such file was sent.
 func (u Uses) Leaves(l Look, sent *Sent) bool {
 	left := u.made
 	if l.Need != Wants {
@@ -64,7 +67,10 @@ func (u Uses) Leaves(l Look, sent *Sent) bool {
 		if !finds(l.Path, m.path) || !m.written && path.Base(m.path) == "*" {
 			return false
 		}
-		return m.written && m.path == l.Path && !strings.Contains(l.Path, "*") || (m.written || l.Need != Reads) && !sent.MayHave(l)
+		if m.path == l.Path && !strings.Contains(l.Path, "*") && (m.written || l.Need == Wants) {
+			return true // one that was sent may be stale
+		}
+		return (m.written || l.Need != Reads) && !sent.MayHave(l)
 	})
 }
 
