@@ -45,6 +45,7 @@ func (v value) then(between string, more value) value {
 // line reads expressions from a text.
 type line struct {
 	rest   string
+	shell  bool // its strings may be commands
 	depth  int
 	lookUp func(name string) value
 	note   func(verb, value)
@@ -106,6 +107,8 @@ func (l *line) chain() value {
 		case l.opens():
 			v = l.call(v, name, l.items())
 		case v == project && (name == "path" || name == "parent"):
+		case v == project && name == "parents" && l.takes("["):
+			l.items()
 		case IsConstant(name):
 			v = l.lookUp(name)
 		default:
@@ -160,6 +163,11 @@ func (l *line) word() (word string) {
 func (l *line) text() value {
 	var text string
 	text, l.rest, _ = strings.Cut(l.rest[1:], l.rest[:1])
+	if l.shell && strings.Contains(text, " ") {
+		for word := range strings.FieldsSeq(text) {
+			l.note(names, value{true, strings.Trim(word, "<>;'\"")})
+		}
+	}
 	if text == "" || len(text) > pathMax || strings.ContainsAny(text, " \\$") || strings.Contains(text, "://") {
 		return value{}
 	}
@@ -202,15 +210,29 @@ func (l *line) call(of value, name string, args []value) value {
 	switch {
 	case does == lists:
 		args[0] = args[0].then("/", value{})
-	case does == opens && len(args) > 1 && strings.ContainsAny(args[1].path, "wxa") && len(args[1].path) <= len("wb+"):
-		does = writes
+	case does == connects && (strings.HasSuffix(args[0].path, "db") || strings.Contains(args[0].path, ".sqlite")):
+		does = addsTo
+	case does == connects:
+		does = names
 	case does == opens:
-		does = reads
+		does = opensFor(args[1:])
 	case name == "importorskip":
 		args[0] = args[0].then("", value{true, ".py"})
 	}
 	l.note(does, args[0])
 	return value{}
+}
+
+// opensFor tells by the mode among the further arguments of open.
+func opensFor(args []value) verb {
+	switch {
+	case len(args) == 0 || len(args[0].path) > len("wb+"):
+	case strings.ContainsAny(args[0].path, "wx"):
+		return writes
+	case strings.Contains(args[0].path, "a"):
+		return addsTo
+	}
+	return reads
 }
 
 // joined is the path that a call builds.

@@ -67,7 +67,7 @@ func (r *reader) line(text string) {
 	if len(text) > lineMax {
 		return
 	}
-	l, name := line{rest: text, lookUp: r.lookUp, note: r.note}, ""
+	l, name := line{rest: text, shell: containsAny(text, "shell=True", "os.system(", `"-c"`), lookUp: r.lookUp, note: r.note}, ""
 	if target, rest, has := strings.Cut(text, "= "); has && !strings.Contains(target, "(") {
 		if m := assigns.FindStringSubmatch(target); m != nil {
 			name, l.rest = m[1], rest
@@ -107,18 +107,20 @@ func (r *reader) note(does verb, v value) {
 		return
 	}
 	path := v.name()
-	if (does == saves || does == loads) && !strings.ContainsAny(path, "./$") {
+	if (does == saves || does == loads || does == addsTo) && !strings.ContainsAny(path, "./$") {
 		does = names
 	}
 	switch {
 	case path == "" || does == removes:
 	case does == names || does == writes || does == saves:
-		r.make(made{path, does != names})
+		r.make(made{path: path, below: v.variable(), written: does != names})
+	case does == addsTo:
+		r.addTo(path)
 	case givesUpAt(r.Lines, r.at):
 		r.look(Look{Path: path, Need: Wants})
 	case does == lists || does == probes && checksIfThere(r.Lines, r.at):
 		r.look(Look{Path: path, Need: Checks})
-	case does != probes || strings.HasPrefix(r.Lines[r.at], "assert ") && !strings.HasPrefix(r.Lines[r.at], "assert not "):
+	case does != probes || insists(r.Lines, r.at):
 		r.look(Look{Path: path, Need: Reads})
 	}
 }
@@ -132,7 +134,7 @@ func (r *reader) keys(text string) {
 		return
 	}
 	if m := setsKey.FindStringSubmatch(text); m != nil {
-		r.make(made{"=" + m[1] + m[2], true})
+		r.make(made{path: "=" + m[1] + m[2], written: true})
 	} else if m := getsKey.FindStringSubmatch(text); m != nil {
 		r.look(Look{Path: "=" + m[1] + m[2], Need: Reads})
 	}
@@ -155,6 +157,15 @@ func givesUpAt(lines []string, at int) bool {
 	}
 	except := slices.IndexFunc(soon(at, 5), func(text string) bool { return strings.HasPrefix(text, "except") })
 	return except > 0 && slices.ContainsFunc(soon(at+except, 2), givesUp)
+}
+
+// insists reports whether a test fails where a line does not find a file.
+func insists(lines []string, at int) bool {
+	text := lines[at]
+	if strings.Contains(text, "err != nil") {
+		return containsAny(lines[min(at+1, len(lines)-1)], ".Fatal", ".Error")
+	}
+	return containsAny(text, "assert ", "assertTrue(") && !strings.Contains(text, "not ")
 }
 
 // checksIfThere reports whether a line lets the next ones run only where a file is there, and not to remove it.

@@ -2,9 +2,13 @@ package handed
 
 import (
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 )
+
+// ofFile is a name that can hardly be anything else than that of one file.
+var ofFile = regexp.MustCompile(`^[^*]+\.[a-zA-Z]\w*$`)
 
 // Need is what becomes of a test that does not find something.
 type Need int
@@ -34,6 +38,7 @@ func (l Look) Stem() string {
 // made is what a function has written, or else given to a call that may write it.
 type made struct {
 	path    string
+	below   string // $VARIABLE, where the path began with that
 	written bool
 }
 
@@ -56,22 +61,40 @@ func (u *Uses) make(m made) {
 	}
 }
 
-// Leaves reports whether the function seems to leave what a later one looks for. That it names a file is enough where that would miss
-// it without a word: by that very path, or else if no such file was sent.
+// addTo takes a file that is both looked for and written, as a database is.
+func (u *Uses) addTo(name string) {
+	if len(u.made) < usesMax {
+		u.look(Look{Path: name, Need: Reads})
+		u.made = append(u.made, made{path: name, written: true})
+	}
+}
+
+// Leaves reports whether the function seems to leave what a later one looks for. That it names the file is enough where no such one was
+// sent, or the later one gives up without it.
 func (u Uses) Leaves(l Look, sent *Sent) bool {
 	left := u.made
 	if l.Need != Wants {
 		left = left[u.tidied:]
 	}
 	return slices.ContainsFunc(left, func(m made) bool {
-		if !finds(l.Path, m.path) || !m.written && path.Base(m.path) == "*" {
+		switch within, is := strings.CutPrefix(l.Path, m.below+"/"); {
+		case is && m.below != "" && m.written && endsAs(within, m.path):
+			return true
+		case !finds(l.Path, m.path) || !m.written && path.Base(m.path) == "*":
 			return false
-		}
-		if m.path == l.Path && !strings.Contains(l.Path, "*") && (m.written || l.Need == Wants) {
+		case m.path == l.Path && !strings.Contains(l.Path, "*") && (m.written || l.Need == Wants):
 			return true // one that was sent may be stale
 		}
-		return (m.written || l.Need != Reads) && !sent.MayHave(l)
+		return (m.written || l.Need != Reads || ofFile.MatchString(l.Path)) && !sent.MayHave(l)
 	})
+}
+
+// variable is the one with which a path begins, if any.
+func (v value) variable() string {
+	if first, _, _ := strings.Cut(v.path, "/"); strings.HasPrefix(first, "$") {
+		return first
+	}
+	return ""
 }
 
 // name is a value as a path to compare; "" for none. A variable at its start is left out where the rest tells enough.

@@ -9,11 +9,13 @@ import (
 type verb int
 
 const (
-	names  verb = iota // anything: it may well make it
-	joins              // it builds another
-	writes             // of the standard library
-	saves              // of another, where an argument looks like the name of a file
-	opens              // to read or to write
+	names    verb = iota // anything: it may well make it
+	joins                // it builds another
+	writes               // of the standard library
+	saves                // of another, where an argument looks like the name of a file
+	opens                // to read or to write
+	connects             // to a server, or to the file of a database
+	addsTo               // it keeps what is there, or else makes it
 	reads
 	loads // as saves is to writes
 	probes
@@ -24,13 +26,14 @@ const (
 var verbs = func() map[string]verb {
 	all := map[string]verb{}
 	for does, words := range map[verb]string{
-		joins:   "join Join joinpath Path str fspath abspath realpath resolve absolute dirname cwd getcwd format Sprintf FromSlash",
-		writes:  "write_text write_bytes touch WriteFile Create",
-		opens:   "open",
-		reads:   "read_text read_bytes importorskip ReadFile Open",
-		probes:  "exists isfile isdir is_file is_dir Stat",
-		lists:   "glob iglob rglob listdir scandir iterdir walk Glob ReadDir Walk WalkDir",
-		removes: "remove unlink rmtree Remove RemoveAll",
+		joins:    "join Join joinpath Path str fspath abspath realpath resolve absolute dirname cwd getcwd format Sprintf FromSlash",
+		writes:   "write_text write_bytes touch WriteFile Create",
+		opens:    "open",
+		connects: "connect",
+		reads:    "read_text read_bytes importorskip ReadFile Open",
+		probes:   "exists isfile isdir is_file is_dir Stat",
+		lists:    "glob iglob rglob listdir scandir iterdir walk Glob ReadDir Walk WalkDir",
+		removes:  "remove unlink rmtree Remove RemoveAll",
 	} {
 		for word := range strings.FieldsSeq(words) {
 			all[word] = does
