@@ -58,8 +58,8 @@ func TestATestThatNeedsWhatAnEarlierOneLeavesIsChained(t *testing.T) {
 		{`defer func() { f.Close() }() | run("out")`, `os.ReadDir("out")`},
 		// It would skip itself.
 		{`subprocess.run("fit >m.txt", shell=True)`, `need("m.txt")`},
-		{`run("m.txt")`, `try: | m = open("m.txt").read() | m += 1 | except OSError: | pytest.skip("none")`},
-		{`run("m.txt")`, `b, err := os.ReadFile("m.txt") | if err != nil { | t.Skip(err)`},
+		{`run("old.txt")`, `try: | m = open("old.txt").read() | m += 1 | except OSError: | pytest.skip("none")`},
+		{`run("old.txt")`, `b, err := os.ReadFile("old.txt") | if err != nil { | t.Skip(err)`},
 		{`run("m.txt") | os.remove("other")`, `need("m.txt")`},
 		{`train()`, `use(model())`},
 		{`run("old.txt")`, `need("old.txt")`},
