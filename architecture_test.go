@@ -270,6 +270,19 @@ func TestCgoLibrariesHaveOnePackage(t *testing.T) {
 	}
 }
 
+// The size of the packaged binary is checked last, and only by root. These would make it too large (decision 44).
+func TestLargePackagesAreNotLinked(t *testing.T) {
+	t.Parallel()
+	large := []string{"go/types", "html/template", "text/template", "gonum.org/v1/plot"}
+	for _, s := range sources(t) {
+		for _, p := range imports(t, s.file) {
+			if !s.test && slices.Contains(large, p) {
+				t.Errorf("%s imports %s, which makes the binary too large", s.path, p)
+			}
+		}
+	}
+}
+
 func TestNoInitAndEveryPackageSaysWhatItIs(t *testing.T) {
 	t.Parallel()
 	documented := map[string]bool{}

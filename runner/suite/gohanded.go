@@ -2,7 +2,7 @@ package suite
 
 import (
 	"go/ast"
-	"go/types"
+	"go/doc"
 	"os"
 	"strings"
 	"time"
@@ -18,14 +18,14 @@ type goTexts struct {
 }
 
 // declare takes the constants and variables of a declaration, which may be paths.
-func (t *goTexts) declare(d ast.Decl) {
+func (t *goTexts) declare(d ast.Decl, text func(ast.Node) string) {
 	all, is := d.(*ast.GenDecl)
 	if !is {
 		return
 	}
 	for _, spec := range all.Specs {
 		if one, is := spec.(*ast.ValueSpec); is && len(one.Names) == 1 && len(one.Values) == 1 {
-			t.outer = append(t.outer, one.Names[0].Name+" = "+types.ExprString(one.Values[0]))
+			t.outer = append(t.outer, one.Names[0].Name+" = "+strings.Join(strings.Fields(text(one.Values[0])), " "))
 		}
 	}
 }
@@ -36,7 +36,7 @@ func handedBy(name, text string, use goUse) *handed.Function {
 	for i, line := range lines {
 		lines[i] = strings.TrimSpace(line)
 	}
-	return &handed.Function{Name: name, Lines: lines, Shares: func(name string) bool { return use.named[name] && types.Universe.Lookup(name) == nil }}
+	return &handed.Function{Name: name, Lines: lines, Shares: func(name string) bool { return use.named[name] && !doc.IsPredeclared(name) }}
 }
 
 // chained reports whether a test needs a file that an earlier one leaves, or a variable of the environment.

@@ -84,8 +84,8 @@ func (s *goState) file(f *ast.File, source []byte) {
 }
 
 // declare takes a declaration at the top of a test file.
-func (s *goState) declare(d ast.Decl) {
-	s.texts.declare(d)
+func (s *goState) declare(d ast.Decl, text func(ast.Node) string) {
+	s.texts.declare(d, text)
 	if vars, ok := d.(*ast.GenDecl); ok && vars.Tok == token.VAR {
 		for _, spec := range vars.Specs {
 			for _, name := range spec.(*ast.ValueSpec).Names {
@@ -133,25 +133,23 @@ func (s *goState) passesVariables() bool {
 }
 
 // test takes the next test.
-func (s *goState) test(fn *ast.FuncDecl, file *token.File, source []byte) {
-	text := func(n ast.Node) string { return string(source[file.Offset(n.Pos()):file.Offset(n.End())]) }
+func (s *goState) test(fn *ast.FuncDecl, text func(ast.Node) string) {
 	s.skips = s.skips || skipsForEarlier(text(fn), s.tests)
 	s.single = s.single || outlives(fn, text)
 	if s.tests = append(s.tests, fn.Name.Name); isParallel(fn) {
 		s.parallel++
 	}
-	s.uses[fn.Name.Name] = useOf(fn, file, source)
+	s.uses[fn.Name.Name] = useOf(fn, text)
 	s.leaving[fn.Name.Name] = len(s.uses[fn.Name.Name].leaves) > 0
 	s.texts.tests = append(s.texts.tests, handedBy(fn.Name.Name, text(fn), s.uses[fn.Name.Name]))
 }
 
 // helper takes a function that is no test.
-func (s *goState) helper(fn *ast.FuncDecl, file *token.File, source []byte) {
-	s.uses[fn.Name.Name] = useOf(fn, file, source)
-	text := string(source[file.Offset(fn.Pos()):file.Offset(fn.End())])
-	s.texts.helpers = append(s.texts.helpers, handedBy(fn.Name.Name, text, s.uses[fn.Name.Name]))
+func (s *goState) helper(fn *ast.FuncDecl, text func(ast.Node) string) {
+	s.uses[fn.Name.Name] = useOf(fn, text)
+	s.texts.helpers = append(s.texts.helpers, handedBy(fn.Name.Name, text(fn), s.uses[fn.Name.Name]))
 	if params := fn.Type.Params.List; len(params) > 0 && isTestingM(params[0].Type) {
-		s.atEnd = append(s.atEnd, checkedAtEnd(text)...)
+		s.atEnd = append(s.atEnd, checkedAtEnd(text(fn))...)
 	}
 }
 
@@ -163,7 +161,7 @@ type goUse struct {
 }
 
 // useOf is a guess from the text of the function: what is set twice counts as set back, and what the function calls is not seen.
-func useOf(fn *ast.FuncDecl, file *token.File, source []byte) goUse {
+func useOf(fn *ast.FuncDecl, text func(ast.Node) string) goUse {
 	u := goUse{named: map[string]bool{}, sets: map[string]bool{}}
 	own, set := map[string]bool{"_": true}, map[string][]ast.Expr{}
 	assign := func(how token.Token, targets ...ast.Expr) {
@@ -171,7 +169,7 @@ func useOf(fn *ast.FuncDecl, file *token.File, source []byte) goUse {
 			if to == nil {
 				continue
 			}
-			if name := string(source[file.Offset(to.Pos()):file.Offset(to.End())]); how == token.DEFINE {
+			if name := text(to); how == token.DEFINE {
 				own[name] = true
 			} else {
 				set[name] = append(set[name], to)

@@ -43,17 +43,19 @@ func readGoTests(dir string, names []string) (all []string, state *goState, err 
 		}
 		shared = shared || sharesFiles(source)
 		state.file(f, source)
+		file := files.File(f.Pos())
+		text := func(n ast.Node) string { return string(source[file.Offset(n.Pos()):file.Offset(n.End())]) }
 		for _, d := range f.Decls {
 			fn, ok := d.(*ast.FuncDecl)
 			switch {
 			case !ok || fn.Recv != nil:
-				state.declare(d)
+				state.declare(d, text)
 			case goNamed(fn.Name.Name, "Test") && !takesMain(fn):
-				state.test(fn, files.File(f.Pos()), source)
+				state.test(fn, text)
 			case goNamed(fn.Name.Name, "Fuzz"):
 				fuzz = append(fuzz, fn.Name.Name)
 			case !goNamed(fn.Name.Name, "Benchmark"):
-				state.helper(fn, files.File(f.Pos()), source)
+				state.helper(fn, text)
 			}
 		}
 		shown := doc.Examples(f)
