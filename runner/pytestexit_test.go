@@ -1,6 +1,7 @@
 package runner_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -8,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/junit"
 	"github.com/labmesh/labmesh/runner/suite"
 )
 
@@ -28,6 +30,44 @@ def test_next(): pass
 	c.want(t, cases[1], labmesh.TestSkipped, "no device here")
 	c.want(t, cases[2], labmesh.TestCrashed, "broken")
 	c.want(t, cases[3], labmesh.TestPassed, "")
+}
+
+// TestARecordSaysThatPytestWasToldToStop, unless that may be a check at the end of the session, or is for the arguments.
+func TestARecordSaysThatPytestWasToldToStop(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const a, session = "test_a.py::test_a", "pytest::"
+	const fixture = "@pytest.fixture(autouse=True, scope=%q)\ndef rig(request):\n    yield\n    %s\n"
+	for name, c := range map[string]struct {
+		conf, body, arg string
+		bad             string // the only record that is
+		verdict         labmesh.TestVerdict
+		stops           bool
+	}{
+		"a test exits":           {"", "pytest.exit('too hot')", "-q", a, labmesh.TestCrashed, true},
+		"an exit for a failure":  {"def pytest_exception_interact(): pytest.exit('too hot')", "assert 0", "-q", a, labmesh.TestFailed, true},
+		"shouldstop for one":     {"def pytest_exception_interact(node): node.session.shouldstop = 'too hot'", "assert 0", "-q", a, labmesh.TestFailed, true},
+		"shouldfail for one":     {"def pytest_exception_interact(node): node.session.shouldfail = 'too hot'", "assert 0", "-q", a, labmesh.TestFailed, true},
+		"shouldstop for none":    {fmt.Sprintf(fixture, "function", "request.session.shouldstop = 'too hot'"), "pass", "-q", session, labmesh.TestError, true},
+		"shouldfail for none":    {fmt.Sprintf(fixture, "function", "request.session.shouldfail = 'too hot'"), "pass", "-q", session, labmesh.TestError, true},
+		"an exit at the end":     {fmt.Sprintf(fixture, "session", "pytest.exit('too hot')"), "pass", "-q", "test_a.py::test_b", labmesh.TestCrashed, false},
+		"shouldstop at the end":  {fmt.Sprintf(fixture, "session", "request.session.shouldstop = 'too hot'"), "pass", "-q", session, labmesh.TestError, false},
+		"the arguments ask":      {"", "assert 0", "--maxfail=1", a, labmesh.TestFailed, false},
+		"a test is interrupted":  {"", "raise KeyboardInterrupt", "-q", a, labmesh.TestCrashed, false},
+		"a test ends its python": {"", "os._exit(1)", "-q", a, labmesh.TestCrashed, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			tree := map[string]string{"conftest.py": "import pytest\n" + c.conf, "test_a.py": "import os, pytest\ndef test_a(): " + c.body + "\ndef test_b(): pass\n"}
+			got := runChunk(t, tree, suite.Config{Framework: suite.Pytest, Args: []string{c.arg}, Cases: ids(a + " test_a.py::test_b")})
+			got.want(t, c.bad, c.verdict, "")
+			for id, one := range got.cases {
+				if stops := junit.Stop(one.Message) == "pytest was told to stop: too hot"; one.Verdict.Bad() != (id == c.bad) || stops != (c.stops && id == c.bad) {
+					t.Errorf("%s: %+v", id, one)
+				}
+			}
+		})
+	}
 }
 
 // TestAHookThatRaisesIsTheReasonOfItsTest: pytest calls that an internal error, and ends.

@@ -58,6 +58,8 @@ func (r *replayed) Compiled() *suite.Compiled { return new(suite.Compiled) }
 
 func (r *replayed) Turns() *suite.Turns { return new(suite.Turns) }
 
+func (r *replayed) SetUps() *suite.SetUps { return new(suite.SetUps) }
+
 func TestChunkIsTakenUpAgainFromItsFiles(t *testing.T) {
 	t.Parallel()
 	needPytest(t)

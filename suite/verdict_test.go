@@ -157,6 +157,30 @@ func TestFailFastLeavesTheRest(t *testing.T) {
 	}
 }
 
+func TestASuiteStopsWherePytestWasToldTo(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		of          labmesh.TestCase
+		quarantined bool
+		retries     int
+		stops       bool
+	}{
+		"at a failure":         {record("a", labmesh.TestFailed), false, 0, true},
+		"at one in quarantine": {record("a", labmesh.TestFailed), true, 0, false},
+		"at one to try again":  {record("a", labmesh.TestCrashed), false, 1, false},
+		"at none":              {labmesh.TestCase{File: "pytest", Verdict: labmesh.TestError}, false, 1, true},
+	} {
+		list := casesOf("a", "b")
+		list[0].Quarantined, c.of.Message = c.quarantined, "assert 0"+junit.ToldToStop("too hot")
+		q := suite.New(list, suite.Options{Retries: c.retries})
+		q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1}})
+		q.Recorded(hand(t, q, start).ID, suite.Source{}, 0, []labmesh.TestCase{c.of}, start)
+		if (q.Stopped() == "pytest was told to stop: too hot") != c.stops {
+			t.Errorf("%s: stopped %q", name, q.Stopped())
+		}
+	}
+}
+
 func TestAQuarantinedFailureDoesNotCount(t *testing.T) {
 	t.Parallel()
 	list := casesOf("a")

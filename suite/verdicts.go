@@ -8,6 +8,7 @@ import (
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/estimate"
+	"github.com/labmesh/labmesh/junit"
 )
 
 // strikesMax is how often a case may be the first one left of a chunk that
@@ -217,6 +218,9 @@ func (v *verdicts) ran(it *item, run Run, mine bool) (again bool) {
 	it.Flaky = bad && !it.Verdict.Bad()
 	it.Case.Quarantined = it.Case.Quarantined || run.Quarantined
 	v.counts.add(&it.Result, 1)
+	if !mine && it.Bad() && run.Name == "" { // an error of the session
+		v.stopped = cmp.Or(v.stopped, junit.Stop(run.Message))
+	}
 	return mine && v.settle(it)
 }
 
@@ -248,6 +252,7 @@ func (v *verdicts) settle(it *item) (again bool) {
 	case v.opts.FailFast && it.Bad():
 		v.stopped = cmp.Or(v.stopped, failFast)
 	case it.Bad():
+		v.stopped = cmp.Or(v.stopped, junit.Stop(it.Last().Message))
 		if v.lost++; v.lost == v.opts.MaxFail {
 			v.stopped = cmp.Or(v.stopped, fmt.Sprintf("%d failed, and --maxfail=%[1]d was given", v.lost))
 		}

@@ -34,6 +34,8 @@ type Machine interface {
 	Compiled() *Compiled
 	// Turns knows the programs that run here; always the same.
 	Turns() *Turns
+	// SetUps knows those that have ended interpreters here; always the same.
+	SetUps() *SetUps
 }
 
 // Names of files. What interpreters read and write is in the attempt's directory
@@ -104,7 +106,7 @@ func runChunk(ctx context.Context, m Machine, a worker.Attempt, conf Config) (la
 		note(&o)
 		return o, err
 	}
-	return newPyChunk(c).run(ctx)
+	return newPyChunk(c, m.SetUps()).run(ctx)
 }
 
 func newChunk(m Machine, a worker.Attempt, conf Config) (*chunk, error) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/internal/portable"
+	"github.com/labmesh/labmesh/junit"
 	"github.com/labmesh/labmesh/process"
 )
 
@@ -24,11 +25,13 @@ func (s *session) crashed(exit process.Exit, how string) {
 	}
 	r := s.output.remains(s.plan.Stack)
 	if timer, dump := s.output.watchdog(r); timer != "" && exit.Code == 1 {
-		s.say(s.running, labmesh.TestTimeout, seconds, fmt.Sprintf("it ran past its timeout, and %s ended its interpreter\n%s", timer, dump.where(s.down)))
+		s.say(s.running, labmesh.TestTimeout, seconds, fmt.Sprintf("it ran past its timeout, and %s ended its interpreter\n%s", timer, dump.where(s.shared.down)))
 		return
 	}
-	s.say(s.running, labmesh.TestCrashed, seconds, fmt.Sprintf("crashed while running %s: %s\n%s", s.running, how, r.where(s.down)))
+	s.say(s.running, labmesh.TestCrashed, seconds, crashedAt(s.running)+how+"\n"+r.where(s.shared.down)+junit.ToldToStop(s.stops))
 }
+
+func crashedAt(id string) string { return "crashed while running " + id + ": " }
 
 // fellImporting says that a file ended the interpreter, and what was heard of it last.
 func (s *session) fellImporting(how string) string {

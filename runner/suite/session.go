@@ -22,6 +22,7 @@ type event struct {
 	More    []string            `json:"more"` // items that were collected after that one, or files that are tied
 	Of      string              `json:"of"`   // of a run that nobody has collected: the test that it repeats, else its own id
 	Text    string              `json:"text"`
+	Stops   string              `json:"stops"` // why pytest was told to run no more tests
 	Verdict labmesh.TestVerdict `json:"verdict"`
 	Seconds float64             `json:"seconds"`
 	Code    int                 `json:"code"`
@@ -55,6 +56,7 @@ const (
 	kindMissing     = "missing"     // a case that was asked for and is not there
 	kindStart       = "start"       // of a test
 	kindAhead       = "ahead"       // which test comes next
+	kindSetUp       = "set up"      // of what tests share; without an id, that is over
 	kindTearDown    = "tear down"   // of what tests share; without a text, that is over
 	kindEnd         = "end"         // of a test
 	kindInterrupted = "interrupted" // a test ended the session
@@ -89,7 +91,7 @@ type session struct {
 	began time.Time
 
 	running   string
-	down      string    // what tests share and is being torn down
+	shared    sharedAtHand
 	ahead     []string  // the case that came next when it last said so; nil before it has
 	since     time.Time // when running was seen
 	from      int64     // where its output begins in the log
@@ -103,26 +105,6 @@ type session struct {
 	bad       int  // those that were bad before it
 	told      bool
 	closing
-}
-
-// closing is what is known of an interpreter after its last test.
-type closing struct {
-	last     *event // the end of that test, until the interpreter has ended
-	done     bool
-	doneAt   time.Time
-	code     int    // with which it meant to exit when it was done
-	failedBy string // the plugin that has set that code, though tests had failed too
-	stopped  string // why the framework says that it has stopped, for the end of a sentence
-	exiting  bool
-	lingered bool // it was done, and had to be killed
-}
-
-// endWithin is how long it may take to come to its exit handlers, or to run them.
-func (c *closing) endWithin(conf *Config) time.Duration {
-	if !c.exiting {
-		return endMax
-	}
-	return cmp.Or(aroundMax(conf), handlersMax)
 }
 
 // found is what an interpreter found as it collected tests.
@@ -170,6 +152,9 @@ func (s *session) line(line []byte) {
 	if e.Of != "" && !s.cases[e.ID] {
 		s.cases[e.ID], s.c.quarantine[e.ID] = true, s.c.quarantine[e.Of] || likeAny(s.c.conf.Quarantine, e.Of)
 		delete(s.c.ended, e.ID) // an interpreter before may have had one too
+	}
+	if e.Stops != "" {
+		s.toldToStop(e.Stops, s.c.open(), s.running)
 	}
 	switch e.Kind {
 	case kindItem:
@@ -219,7 +204,7 @@ func (s *session) line(line []byte) {
 		s.c.turn.collected(skippedOf(&s.found, &s.plan), s.found.listed && len(s.found.broken) == 0) // else it has not seen all marks
 		s.c.compareSkips()
 	case kindStart:
-		s.running, s.down, s.since, s.from, s.told = e.ID, "", time.Time{}, s.seen, false
+		s.running, s.shared.down, s.since, s.from, s.told = e.ID, "", time.Time{}, s.seen, false
 		s.output.testBegins()
 	case kindAhead:
 		if s.waits() {
@@ -228,14 +213,16 @@ func (s *session) line(line []byte) {
 		if s.ahead = e.Ahead; s.waits() && s.c.a.Flush != nil {
 			s.c.a.Flush() // it gets more, or may end, when its verdicts are known
 		}
+	case kindSetUp:
+		s.shared.setsUp(s.c, e.ID)
 	case kindTearDown:
-		s.down = strings.TrimSpace(e.Text)
+		s.shared.down = strings.TrimSpace(e.Text)
 	case kindEnd:
 		s.end(e)
 	case kindTimeout:
 		if s.running == e.ID && s.cases[e.ID] {
 			s.late, s.running = e.ID, ""
-			s.say(e.ID, labmesh.TestTimeout, s.c.conf.CaseTimeout, fmt.Sprintf("it ran past its timeout of %g s\n%s", s.c.conf.CaseTimeout, s.output.remains(s.plan.Stack).where(s.down)))
+			s.say(e.ID, labmesh.TestTimeout, s.c.conf.CaseTimeout, fmt.Sprintf("it ran past its timeout of %g s\n%s", s.c.conf.CaseTimeout, s.output.remains(s.plan.Stack).where(s.shared.down)))
 		}
 	case kindWarning:
 		s.c.warn(e.Text)
@@ -285,6 +272,9 @@ func (s *session) end(e event) {
 	}
 	switch e.Verdict {
 	case labmesh.TestPassed, labmesh.TestFailed, labmesh.TestError, labmesh.TestSkipped, labmesh.TestXFailed, labmesh.TestXPassed:
+		if s.c.setUps.passOn(&e); e.Stops != "" && s.stops != "" {
+			e.Text, s.blamed = e.Text+junit.ToldToStop(s.stops), true
+		}
 		if e.Of != "" { // nobody would miss it
 			s.say(e.ID, e.Verdict, e.Seconds, e.Text, e.Properties...)
 			return
@@ -313,7 +303,9 @@ func (s *session) say(id string, v labmesh.TestVerdict, seconds float64, message
 	if !s.cases[id] || s.c.ended[id] {
 		return // nobody asked, or it is known
 	}
-	s.ended++
+	if s.ended++; v == labmesh.TestCrashed || v == labmesh.TestTimeout {
+		s.shared.endedIn(s.c, v, strings.TrimPrefix(message, crashedAt(id)))
+	}
 	file, name, params := parts(id)
 	if v.Bad() {
 		s.awaitOutput()
@@ -446,11 +438,8 @@ func (s *session) conclude(exit process.Exit, err error) (more bool) {
 	case s.plan.Share != nil && !s.found.listed && s.c.conf.Suite != "" && exit.Code == badUsage:
 		return false // its collection broke off: another worker may do better
 	case s.ended > 0:
-		explained := exit.Code == testsFailed && (s.c.badCases() > s.bad || len(s.found.broken) > 0)
-		if died && !explained {
-			s.failedOutside("after the last of its tests it failed", how+s.stopped)
-		} else if died && s.failedBy != "" {
-			s.failedOutside("after the last of its tests it failed", "the exit status was set by "+s.failedBy)
+		if when, why := s.unexplained(exit, s.c.badCases() > s.bad || len(s.found.broken) > 0, how); died && when != "" {
+			s.failedOutside(when, why)
 		}
 		return false // it ended early because it was told to, as by -x
 	}
@@ -473,7 +462,7 @@ func (s *session) failedOutside(when, how string) {
 	if s.c.badCases() > 0 {
 		how += "\n--- the end of its output ---" // the reason of a test in there is not this one's
 	}
-	s.c.record(verdict{file: string(s.c.conf.Framework), verdict: labmesh.TestError, message: fmt.Sprintf("%s: %s\n%s", when, how, s.c.lastWords())})
+	s.c.record(verdict{file: string(s.c.conf.Framework), verdict: labmesh.TestError, message: fmt.Sprintf("%s: %s\n%s%s", when, how, s.c.lastWords(), junit.ToldToStop(s.stops))})
 }
 
 // file gives a verdict to all cases of a file.

@@ -190,7 +190,7 @@ func FuzzEvents(f *testing.F) {
 				line([]byte)
 				look(time.Time) bool
 			}
-			py, g := newSession(newPyChunk(c), c.conf.Cases), newGoSession(newGoChunk(c), "a", c.conf.Cases)
+			py, g := newSession(newPyChunk(c, new(SetUps)), c.conf.Cases), newGoSession(newGoChunk(c), "a", c.conf.Cases)
 			py.plan.Events, g.events = os.DevNull, os.DevNull
 			if w = py; framework == Go {
 				w = g

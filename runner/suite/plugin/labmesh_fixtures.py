@@ -46,11 +46,17 @@ class Fixtures:
         self._may_skip: dict[FixtureDef, bool] = {}
         self._tests: dict[str, set[tuple[str, bool, str | None]]] = {}  # by the parts of their ids, with why they were skipped
 
-    def ended(self, fixture: "FixtureDef", request: "FixtureRequest", error: "BaseException | None") -> None:
-        """Takes in how a set-up has ended."""
+    def begins(self, fixture: "FixtureDef", request: "FixtureRequest") -> None:
         param = getattr(request, "param", None)
         plain = param is None or type(param) in (str, bool) or type(param) is int and abs(param) < 1 << 64  # Python will not print a long one
         self._last[fixture.argname] = fixture, param if plain else getattr(request, "param_index", 0)
+
+    def shared_key(self, name: str, holder: str) -> str:
+        """Is the same in each interpreter for a fixture that is set up for the tests of holder, and is given the same."""
+        return digest((holder, self._parts(name)))
+
+    def ended(self, fixture: "FixtureDef", request: "FixtureRequest", error: "BaseException | None") -> None:
+        """Takes in how a set-up has ended."""
         if fixture not in self._may_skip:
             names = names_in(fixture)
             self._may_skip[fixture] = bool(names) and (fixture.scope != "function" or "skip" in " ".join(names).lower())
@@ -107,12 +113,18 @@ class Fixtures:
 
     def _key(self, name: str) -> str:
         """Is the same in each interpreter for a fixture that is given the same; "" where that depends on the test."""
-        names, parts = [name], []
+        for fixture, _ in self._with_arguments(name):
+            if "request" in fixture.argnames and fixture.scope != "session" and OF_TEST.intersection(names_in(fixture)):
+                return ""
+        return name[:NAME_MAX] + " " + digest(self._parts(name))
+
+    def _parts(self, name: str) -> "list[tuple[str, str, object]]":
+        return [(fixture.baseid, fixture.argname, param) for fixture, param in self._with_arguments(name)]
+
+    def _with_arguments(self, name: str) -> "Iterator[tuple[FixtureDef, object]]":
+        """A fixture and all that it is given, each with its parameter."""
+        names = [name]
         for one in names:
             if one in self._last:
-                fixture, param = self._last[one]
-                if "request" in fixture.argnames and fixture.scope != "session" and OF_TEST.intersection(names_in(fixture)):
-                    return ""
-                parts.append((fixture.baseid, one, param))
-                names += [other for other in fixture.argnames if other not in names]
-        return name[:NAME_MAX] + " " + digest(parts)
+                yield self._last[one]
+                names += [other for other in self._last[one][0].argnames if other not in names]

@@ -31,8 +31,9 @@ from labmesh_order import Order, tear_down
 from labmesh_progress import gather_dots
 from labmesh_reports import final, judge, properties, reason, sections, subtest
 from labmesh_seat import Seat, feeds_workers, leave_unspread, shown
+from labmesh_setups import exits_as_skips, sets_up
 from labmesh_shared import excuses, fixture_line, shared_by, stints, takes_down
-from labmesh_status import Status, deselected
+from labmesh_status import FAIL_FAST, Status, deselected, told_to_stop
 from labmesh_typed import Typed
 
 sys.path.remove(HERE)
@@ -100,8 +101,8 @@ class Plugin:
         """The summary is to have what plugins add. Pytest's own part of it was printed: each failure as it came."""
         self.events.write("ahead", ahead=[])  # what is left is to tear down, as after --maxfail
         why = self.status.ends(session)
-        if why:
-            self.events.write("stopped", text=first_line(why))
+        if why or told_to_stop(session):
+            self.events.write("stopped", text=first_line(why), stops=first_line(told_to_stop(session)))
         terminal = self.config.pluginmanager.get_plugin("terminalreporter")
         if terminal is not None:
             self.config.option.tbstyle, terminal.reportchars = "no", ""
@@ -111,7 +112,10 @@ class Plugin:
             return  # as by session.shouldstop, between two tests
         # As by pytest.exit(returncode=0); a subtest may have failed before.
         well = getattr(excinfo.value, "returncode", None) == 0 and not any(report.failed for some in (self.reports, *self.beside.values()) for report in some)
-        self.events.write("interrupted", text=self.helpers.clip(str(excinfo.exconly()), 3000), verdict="skipped" if well else "crashed")
+        stops = "" if well or not isinstance(excinfo.value, self.pytest.exit.Exception) else first_line(str(excinfo.value)) or "pytest.exit"
+        if stops and any(report.failed for report in self.reports):  # as by a hook that ends the session for that failure
+            self.end(self.run_of(self.item.nodeid), self.reports, stops)
+        self.events.write("interrupted", text=self.helpers.clip(str(excinfo.exconly()), 3000), verdict="skipped" if well else "crashed", stops=stops)
 
     def pytest_internalerror(self, excinfo):
         """A hook has raised. The stack is in pytest's output."""
@@ -244,13 +248,14 @@ class Plugin:
         else:
             self.end(self.run_of(nodeid), self.beside.pop(nodeid, None) or self.unannounced.pop(nodeid, []))
 
-    def end(self, run: "dict | None", reports: "list[TestReport]") -> None:
+    def end(self, run: "dict | None", reports: "list[TestReport]", stops: str = "") -> None:
         """A test is over, whichever of its tries was the last."""
         if run is None or not reports:
             return
         verdict, text = final(reports)
         if verdict in ("failed", "error") and self.words and self.item:
             text += not_known(self.words.unknown_marks([self.item])) + self.chance.note(self.config)
+            run = dict(run, stops=stops or first_line(told_to_stop(self.item.session)))
         if verdict == "skipped" and " depends on " in text:
             text += self.unmet
         name = run.get("of", run["id"])
@@ -260,7 +265,7 @@ class Plugin:
         self.events.write("end", **run, verdict=verdict, seconds=round(self.watch.own, 6), text=self.helpers.clip(self.helpers.with_root(text)), **properties(reports))
         reports[:], self.watch.own = [], 0
         if self.plan.get("fail_fast") and verdict in ("failed", "error") and name not in self.plan.get("quarantine", ()):
-            self.config.labmesh_session.shouldstop = "fail fast"
+            self.config.labmesh_session.shouldstop = FAIL_FAST
 
     def end_unfinished(self) -> None:
         """Ends the tests of which a plugin has given reports and no finish. One that began and was not torn down has ended the session."""
@@ -412,6 +417,9 @@ def beginning(pytest: "ModuleType", typed: Typed, seat: Seat) -> object:
 def hooks(pytest, plugin, typed, seat, needs, cover, machine):
     """Hooks whose options need pytest itself."""
 
+    def refusal(text: str) -> BaseException:
+        return pytest.fail.Exception(text, pytrace=False)  # a traceback takes longer than most tests
+
     class Wrapped:
         required = None  # of coverage, by arguments or the configuration
         asked = None  # what pytest-cov was to report
@@ -490,10 +498,12 @@ def hooks(pytest, plugin, typed, seat, needs, cover, machine):
 
         @pytest.hookimpl(hookwrapper=True)
         def pytest_fixture_setup(self, fixturedef: "FixtureDef", request: "SubRequest") -> "Generator[None, Any, None]":
+            plugin.fixtures.begins(fixturedef, request)
             if fixturedef.scope == "function" or request.node is plugin.item:  # as with the scope of a class, outside of any
                 took = yield
             else:
-                with shown(seat.told(fixturedef.argname), request.config):
+                key = plugin.fixtures.shared_key(fixturedef.argname, request.node.nodeid)
+                with shown(seat.told(fixturedef.argname), request.config), sets_up(plugin.plan, plugin.events, key, fixturedef, "func", refusal):
                     took = yield from plugin.timed(fixturedef, request)
             plugin.fixtures.ended(fixturedef, request, took.excinfo and took.excinfo[1])
 
@@ -686,7 +696,7 @@ def main():
         own, typed, seat = sys.argv[:], Typed(paths, given, helpers.here), Seat(plan.get("repository", ""))
         typed.as_process()
         plugins = [plugin, plugin.chance, seat, beginning(pytest, typed, seat), hooks(pytest, plugin, typed, seat, needs, cover, machine),
-                   Listing(), Shortcuts(), Restarts(own, typed.args)]
+                   exits_as_skips(pytest), Listing(), Shortcuts(), Restarts(own, typed.args)]
         try:
             code = int(pytest.main(args, plugins=plugins))
         except BaseException as e:  # as by pytest.fail in a hook, or for a file that is left open under -W error: its traceback is too long to be kept

@@ -6,6 +6,16 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from pytest import Session
 
+FAIL_FAST = "fail fast"  # why labmesh itself stops a session
+
+
+def told_to_stop(session: "Session") -> str:
+    """Why a plugin or a conftest.py has asked that no more tests run; "" where none has."""
+    why = session.shouldfail or session.shouldstop
+    if why and not isinstance(why, str):
+        return "session.shouldfail" if session.shouldfail else "session.shouldstop"
+    return "" if not why or why == FAIL_FAST or why.startswith("stopping after ") else why  # that is --maxfail
+
 
 def deselected(session: "Session") -> int:
     """The count of pytest's own summary."""
@@ -38,7 +48,7 @@ class Status:
         """Notes what fails a session whatever its tests did, and returns why it has stopped, in pytest's words."""
         why = session.shouldfail or session.shouldstop
         why = why if isinstance(why, str) else ""
-        if session.shouldfail and not self.last_failed and not why.startswith("stopping after "):  # that is --maxfail
+        if session.shouldfail and not self.last_failed and told_to_stop(session):
             self.set_by = "session.shouldfail" + (why and ": " + why)
         excess = too_many_warnings(session)
         if excess:

@@ -19,6 +19,7 @@ from labmesh_listing import Listing
 from labmesh_main import as_unittest
 from labmesh_paths import watch_paths
 from labmesh_ports import watch_ports
+from labmesh_setups import sets_up
 
 sys.path.remove(HERE)
 limit_open_files()
@@ -35,6 +36,7 @@ from collections.abc import Iterator
 
 sys.path.append(HERE)  # not earlier: unittest is to find the suite's own modules first, as at home
 from labmesh_discovery import Entry, collect
+from labmesh_fixtures import digest
 from labmesh_result import Result, result_class
 
 sys.path.pop()
@@ -161,12 +163,22 @@ class Suite(unittest.TestSuite):
         if what:
             self.result.events.write("tear down")
 
+    @contextlib.contextmanager
+    def sets_up(self, scope: str, holder: object, name: str, anew: bool) -> "Iterator[None]":
+        """Says what is set up, if anything: a crash in there would be that of each test that needs it."""
+        with self.timed(self._next, scope, "up"), contextlib.ExitStack() as around:
+            if anew and self._next and hasattr(holder, name):
+                key = self._next.name.rpartition("::")[0] if scope == "class" else self._next.kind.__module__
+                around.enter_context(sets_up(self.result.plan, self.result.events, digest(key), holder, name))
+            yield
+
     def _handleModuleFixture(self, test: unittest.TestCase, result: Result) -> None:
-        with self.timed(self._next, "module", "up"):
+        module = type(test).__module__
+        with self.sets_up("module", sys.modules.get(module), "setUpModule", module != self._get_previous_module(result)):  # type: ignore[attr-defined]
             super()._handleModuleFixture(test, result)  # type: ignore[misc]
 
     def _handleClassSetUp(self, test: unittest.TestCase, result: Result) -> None:
-        with self.timed(self._next, "class", "up"):
+        with self.sets_up("class", type(test), "setUpClass", type(test) is not result._previousTestClass):  # type: ignore[attr-defined]
             super()._handleClassSetUp(test, result)  # type: ignore[misc]
         self._last = self._next
 
