@@ -68,13 +68,7 @@ func (a *arrival) makeKnown(ctx context.Context, link meshLink) error {
 			return err
 		}
 	}
-	moved := key.ID == "" && access.Mesh == id.Mesh && access.URL != a.api.localURL()
 	access.URL, access.Node, access.Mesh = a.api.localURL(), a.members.host.ID(), id.Mesh
-	if moved { // commands must find it also while its mesh has no leader
-		if err := a.dir.SaveAPI(access); err != nil {
-			return err
-		}
-	}
 	var cmds []labmesh.Command
 	if id.Founder {
 		self := labmesh.Member{Node: a.members.host.ID(), Hostname: a.cfg.Hostname, Addrs: a.members.host.Addrs()}

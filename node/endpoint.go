@@ -52,6 +52,17 @@ func openEndpoint(cfg Config, dir *datadir.Dir) (*Endpoint, error) {
 	return e, nil
 }
 
+// noteMove tells commands on this machine of an address that is new: they must find the node while it reads its log, and while its
+// mesh has no leader.
+func (e *Endpoint) noteMove(dir *datadir.Dir) error {
+	access, err := dir.LoadAPI()
+	if err != nil || access.Node == "" || access.URL == e.localURL() {
+		return err
+	}
+	access.URL = e.localURL()
+	return dir.SaveAPI(access)
+}
+
 // certificate is what the HTTP API shows: the one that was given, or, where other machines
 // reach it, one that the node makes once. nil means that it speaks in the clear.
 func certificate(cfg Config, dir *datadir.Dir) (*tls.Certificate, error) {

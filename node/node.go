@@ -66,6 +66,9 @@ func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
 	if n.API, err = openEndpoint(cfg, n.dir); err != nil {
 		return nil, err
 	}
+	if err := n.API.noteMove(n.dir); err != nil {
+		return nil, err
+	}
 	if n.processes, err = openProcesses(ctx, cfg); err != nil { // early: they wait for it
 		return nil, err
 	}

@@ -25,6 +25,8 @@ type app struct {
 	environ func() []string // for the names that lookup may know
 	now     func() time.Time
 
+	interrupted <-chan struct{} // by Ctrl-C
+
 	addr, key, dataDir string
 	json, noColor      bool
 
@@ -54,6 +56,9 @@ func (a *app) client() (*client.Client, error) { return a.patientClient(0) }
 // patientClient is a client that waits longer than others for a node that is
 // not well; 0 is the usual time.
 func (a *app) patientClient(patience time.Duration) (*client.Client, error) {
+	if err := a.awaitFirstStart(); err != nil {
+		return nil, err
+	}
 	cfg, err := client.Discover(client.Where{Addr: a.addr, Key: a.key, DataDir: a.dataDir, Getenv: a.getenv})
 	if err != nil {
 		return nil, err

@@ -149,5 +149,5 @@ func nodeHere(lookup func(string) (string, bool)) bool {
 		dir = client.DefaultDataDir(func(name string) string { value, _ := lookup(name); return value })
 	}
 	_, err := os.Stat(filepath.Join(dir, "api.json"))
-	return err == nil || errors.Is(err, os.ErrPermission)
+	return err == nil || errors.Is(err, os.ErrPermission) || startsFirst(dir)
 }

@@ -91,7 +91,7 @@ or input, 3 no node or no leader, 4 not permitted, 124 timed out waiting.`,
 			if err := cli.FlagsFromEnv(cmd, a.lookup); err != nil {
 				return err
 			}
-			a.began = true
+			a.began, a.interrupted = true, cmd.Context().Done()
 			if a.key, err = given(cmd.Context(), a, "api-key", a.key); err != nil {
 				return err
 			}

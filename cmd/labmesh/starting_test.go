@@ -1,0 +1,57 @@
+package main
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/labmesh/labmesh/internal/must"
+)
+
+// onWrite is a stream that does something when it is written to.
+type onWrite func()
+
+func (do onWrite) Write(p []byte) (int, error) {
+	do()
+	return len(p), nil
+}
+
+func TestACommandWaitsForANodeThatStartsForTheFirstTime(t *testing.T) {
+	t.Parallel()
+	for _, then := range []string{"it is ready", "Ctrl-C", "that was long ago"} {
+		t.Run(then, func(t *testing.T) {
+			t.Parallel()
+			dir, interrupted := t.TempDir(), make(chan struct{})
+			lock := filepath.Join(dir, "lock")
+			must.Do(t, os.WriteFile(lock, nil, 0o600))
+			if then == "that was long ago" {
+				must.Do(t, os.Chtimes(lock, time.Time{}, time.Now().Add(-time.Minute)))
+			}
+			a := newApp(nil, io.Discard, onWrite(func() {
+				if then == "Ctrl-C" {
+					close(interrupted)
+					return
+				}
+				must.Do(t, os.WriteFile(filepath.Join(dir, "api.json"), []byte(`{"url":"http://127.0.0.1:1"}`), 0o600))
+			}), func(string) (string, bool) { return "", false })
+			a.dataDir, a.interrupted = dir, interrupted
+			got := "it is ready"
+			switch c, err := a.client(); {
+			case err == nil:
+				must.Do(t, c.Close())
+			case exitCode(err) == exitInterrupted:
+				got = "Ctrl-C"
+			case strings.Contains(err.Error(), "no labmesh node found"):
+				got = "that was long ago"
+			default:
+				t.Fatal(err)
+			}
+			if got != then {
+				t.Errorf("it has ended as for %q", got)
+			}
+		})
+	}
+}
