@@ -3,6 +3,7 @@ package suite
 import (
 	"cmp"
 	"strings"
+	"time"
 
 	"github.com/labmesh/labmesh/output"
 )
@@ -33,6 +34,7 @@ type offsets struct{ stdout, stderr int64 }
 type testOutput struct {
 	c                    *pyChunk
 	from, before, newest offsets
+	waited               bool // since the last look
 }
 
 func newTestOutput(c *pyChunk) testOutput {
@@ -43,10 +45,20 @@ func newTestOutput(c *pyChunk) testOutput {
 }
 
 func (o *testOutput) look() {
+	o.waited = false
 	o.before, o.newest = o.newest, offsets{o.c.a.Output.Size(output.Stdout), o.c.a.Output.Size(output.Stderr)}
 }
 
 func (o *testOutput) testBegins() { o.from = o.before }
+
+// await waits a moment where nothing of a failure is in the log yet, which begins there at from: what was printed before a verdict
+// may arrive after it. One wait does for all events of a look.
+func (o *testOutput) await(from int64) {
+	for n := 0; n < 10 && !o.waited && o.c.printed() <= from; n++ {
+		time.Sleep(5 * time.Millisecond)
+	}
+	o.waited = o.waited || o.c.printed() <= from
+}
 
 // stdout is what the test and its framework have written there.
 func (o *testOutput) stdout() string {

@@ -308,7 +308,7 @@ func (s *session) say(id string, v labmesh.TestVerdict, seconds float64, message
 	}
 	file, name, params := parts(id)
 	if v.Bad() {
-		s.awaitOutput()
+		s.output.await(s.from)
 		message += s.found.lacks + s.c.turn.servers.note(&s.c.turn.seat)
 	}
 	log := ""
@@ -316,17 +316,6 @@ func (s *session) say(id string, v labmesh.TestVerdict, seconds float64, message
 		log = span(s.c.stream(), s.from, s.c.printed())
 	}
 	s.c.record(verdict{id: id, file: file, name: name, params: params, verdict: v, seconds: seconds, message: message, log: log, properties: properties})
-}
-
-// awaitOutput waits a moment where nothing of a failure is in the log yet: what was printed before a
-// verdict may arrive after it.
-func (s *session) awaitOutput() {
-	for range 10 {
-		if s.c.printed() > s.from {
-			return
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
 }
 
 // look kills an interpreter whose test has run for too long, or that does not
