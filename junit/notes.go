@@ -1,26 +1,32 @@
 package junit
 
-import "regexp"
+import (
+	"regexp"
+	"strings"
+)
 
 // NotTried ends the message of a test that has the verdict of another.
 const NotTried = "\n--- this test did not run: others had ended so in a set-up that it needs ---"
 
-const toldToStop = "pytest was told to stop: "
+var stopLine = regexp.MustCompile(`\n--- no more tests are to run: (.+) ---`)
 
-var stopLine = regexp.MustCompile(`\n--- (` + toldToStop + `.+) ---`)
-
-// ToldToStop ends the message of a failure after which pytest was to run no more tests; it is "" where why is.
-func ToldToStop(why string) string {
+// Stops ends the message of a failure that is to stop its suite; it is "" where why is.
+func Stops(why string) string {
 	if why == "" {
 		return ""
 	}
-	return "\n--- " + toldToStop + why + " ---"
+	return "\n--- no more tests are to run: " + why + " ---"
 }
 
-// Stop is what [ToldToStop] has said in a message; "" where it has not.
-func Stop(message string) string {
+// WhyStops is what [Stops] was given for a message; "" where it has no such line.
+func WhyStops(message string) string {
 	if m := stopLine.FindStringSubmatch(message); m != nil {
 		return m[1]
 	}
 	return ""
+}
+
+// WithoutNotes is a message without [NotTried] and what [Stops] has added: these do not tell faults apart.
+func WithoutNotes(message string) string {
+	return strings.TrimSuffix(stopLine.ReplaceAllString(message, ""), NotTried)
 }

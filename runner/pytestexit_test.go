@@ -62,11 +62,39 @@ func TestARecordSaysThatPytestWasToldToStop(t *testing.T) {
 			got := runChunk(t, tree, suite.Config{Framework: suite.Pytest, Args: []string{c.arg}, Cases: ids(a + " test_a.py::test_b")})
 			got.want(t, c.bad, c.verdict, "")
 			for id, one := range got.cases {
-				if stops := junit.Stop(one.Message) == "pytest was told to stop: too hot"; one.Verdict.Bad() != (id == c.bad) || stops != (c.stops && id == c.bad) {
+				if stops := junit.WhyStops(one.Message) == "pytest was told to stop: too hot"; one.Verdict.Bad() != (id == c.bad) || stops != (c.stops && id == c.bad) {
 					t.Errorf("%s: %+v", id, one)
 				}
 			}
 		})
+	}
+}
+
+func TestAHookThatRaisesForEachTestStopsTheSuite(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const f = "test_a.py::test_"
+	c := runChunk(t, map[string]string{"conftest.py": "def pytest_runtest_logreport(report): report.nodeid.endswith('good') or report.nope",
+		"test_a.py": "def test_1(): pass\ndef test_2(): pass\ndef test_good(): pass\ndef test_3(): pass\ndef test_4(): pass\ndef test_5(): pass\n"},
+		suite.Config{Framework: suite.Pytest, Cases: []string{f + "1", f + "2", f + "good", f + "3", f + "4", f + "5"}})
+	c.want(t, f+"5", labmesh.TestCrashed, junit.Stops("3 tests in a row have met the same internal error of pytest"))
+	for id, one := range c.cases {
+		if id != f+"5" && junit.WhyStops(one.Message) != "" {
+			t.Errorf("%+v", one)
+		}
+	}
+}
+
+func TestAHookThatEndsTheSessionWellSkipsItsTests(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	for hook, conf := range map[string]suite.Config{
+		"pytest_runtestloop":  {Cases: ids("test_a.py::test_a")},
+		"pytest_sessionstart": {Collect: true, Paths: ids("test_a.py")},
+	} {
+		conf.Framework = suite.Pytest
+		c := runChunk(t, map[string]string{"conftest.py": "import pytest\ndef " + hook + "(): pytest.exit('no rig', returncode=0)", "test_a.py": "def test_a(): pass"}, conf)
+		c.want(t, append(conf.Cases, "pytest::")[0], labmesh.TestSkipped, "no rig")
 	}
 }
 

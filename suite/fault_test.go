@@ -45,7 +45,7 @@ func TestWhatIsWrongOnceIsOneFault(t *testing.T) {
 		"b.py::t1 failed E   ModuleNotFoundError: No module named 'yaml'\n\nb.py:1: ModuleNotFoundError",
 		"b.py::t2 timeout it ran past its timeout of 3 s\nFile \"b.py\", line 3 in t2",
 		"b.py::t3 timeout it ran past its timeout of 3 s\nFile \"b.py\", line 9 in t3",
-		"b.py::t7 timeout it ran past its timeout of 3 s\nFile \"b.py\", line 9 in t3"+junit.NotTried,
+		"b.py::t7 timeout it ran past its timeout of 3 s\nFile \"b.py\", line 9 in t3"+junit.Stops("too hot")+junit.NotTried,
 		"b.py::t4 passed ", "b.py::t5 skipped no GPU", "b.py::t6 skipped no GPU",
 	)
 	want := "2 RuntimeError: no licence|2 OSError: port 5031 for t6 is taken|1 assert 3 == 4|1 assert 5 == 6|1 assert 0|1 assert 0|2 ModuleNotFoundError: No module named 'yaml'|1 it ran past its timeout of 3 s|2 it ran past its timeout of 3 s|"

@@ -171,7 +171,7 @@ func TestASuiteStopsWherePytestWasToldTo(t *testing.T) {
 		"at none":              {labmesh.TestCase{File: "pytest", Verdict: labmesh.TestError}, false, 1, true},
 	} {
 		list := casesOf("a", "b")
-		list[0].Quarantined, c.of.Message = c.quarantined, "assert 0"+junit.ToldToStop("too hot")
+		list[0].Quarantined, c.of.Message = c.quarantined, "assert 0"+junit.Stops("pytest was told to stop: too hot")
 		q := suite.New(list, suite.Options{Retries: c.retries})
 		q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1}})
 		q.Recorded(hand(t, q, start).ID, suite.Source{}, 0, []labmesh.TestCase{c.of}, start)

@@ -219,7 +219,7 @@ func (v *verdicts) ran(it *item, run Run, mine bool) (again bool) {
 	it.Case.Quarantined = it.Case.Quarantined || run.Quarantined
 	v.counts.add(&it.Result, 1)
 	if !mine && it.Bad() && run.Name == "" { // an error of the session
-		v.stopped = cmp.Or(v.stopped, junit.Stop(run.Message))
+		v.stopped = cmp.Or(v.stopped, junit.WhyStops(run.Message))
 	}
 	return mine && v.settle(it)
 }
@@ -252,7 +252,7 @@ func (v *verdicts) settle(it *item) (again bool) {
 	case v.opts.FailFast && it.Bad():
 		v.stopped = cmp.Or(v.stopped, failFast)
 	case it.Bad():
-		v.stopped = cmp.Or(v.stopped, junit.Stop(it.Last().Message))
+		v.stopped = cmp.Or(v.stopped, junit.WhyStops(it.Last().Message))
 		if v.lost++; v.lost == v.opts.MaxFail {
 			v.stopped = cmp.Or(v.stopped, fmt.Sprintf("%d failed, and --maxfail=%[1]d was given", v.lost))
 		}

@@ -16,7 +16,7 @@ type closing struct {
 	code     int    // with which it meant to exit when it was done
 	failedBy string // the plugin that has set that code, though tests had failed too
 	stopped  string // why the framework says that it has stopped, for the end of a sentence
-	stops    string // why it was told to, where tests were left
+	stops    string // why the suite is to stop
 	blamed   bool   // that was at the failure of a test
 	exiting  bool
 	lingered bool // it was done, and had to be killed
@@ -34,7 +34,7 @@ func (c *closing) endWithin(conf *Config) time.Duration {
 // session, which is no reason to stop other interpreters.
 func (c *closing) toldToStop(why string, open []string, running string) {
 	if slices.ContainsFunc(open, func(id string) bool { return id != running && (c.last == nil || id != c.last.ID) }) {
-		c.stops = why
+		c.stops = "pytest was told to stop: " + why
 	}
 }
 

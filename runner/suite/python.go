@@ -65,6 +65,7 @@ type pyChunk struct {
 	work *division
 
 	setUps *runSetUps
+	broken internalErrors
 	narrow bool // interpreters import the files of their cases alone: another file of the suite has ended one
 }
 

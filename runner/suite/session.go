@@ -273,7 +273,7 @@ func (s *session) end(e event) {
 	switch e.Verdict {
 	case labmesh.TestPassed, labmesh.TestFailed, labmesh.TestError, labmesh.TestSkipped, labmesh.TestXFailed, labmesh.TestXPassed:
 		if s.c.setUps.passOn(&e); e.Stops != "" && s.stops != "" {
-			e.Text, s.blamed = e.Text+junit.ToldToStop(s.stops), true
+			e.Text, s.blamed = e.Text+junit.Stops(s.stops), true
 		}
 		if e.Of != "" { // nobody would miss it
 			s.say(e.ID, e.Verdict, e.Seconds, e.Text, e.Properties...)
@@ -436,6 +436,10 @@ func (s *session) conclude(exit process.Exit, err error) (more bool) {
 		s.c.leave(s.c.open(), s.plan.Places)
 	}
 	for _, id := range s.c.open() {
+		if s.well && !died { // as by a hook that finds no hardware
+			s.say(id, labmesh.TestSkipped, 0, how)
+			continue
+		}
 		s.say(id, labmesh.TestError, 0, fmt.Sprintf("%s ended without running it: %s\n%s", s.c.conf.Framework, how, s.c.lastWords()))
 	}
 	return false
@@ -451,7 +455,7 @@ func (s *session) failedOutside(when, how string) {
 	if s.c.badCases() > 0 {
 		how += "\n--- the end of its output ---" // the reason of a test in there is not this one's
 	}
-	s.c.record(verdict{file: string(s.c.conf.Framework), verdict: labmesh.TestError, message: fmt.Sprintf("%s: %s\n%s%s", when, how, s.c.lastWords(), junit.ToldToStop(s.stops))})
+	s.c.record(verdict{file: string(s.c.conf.Framework), verdict: labmesh.TestError, message: fmt.Sprintf("%s: %s\n%s%s", when, how, s.c.lastWords(), junit.Stops(s.stops))})
 }
 
 // file gives a verdict to all cases of a file.
