@@ -40,8 +40,8 @@ func (m chunkMachine) Compiled() *suite.Compiled { return &m.t.compiled }
 // Turns knows the programs of suites that run here.
 func (m chunkMachine) Turns() *suite.Turns { return &m.t.turns }
 
-// SetUps knows those that have ended interpreters here.
-func (m chunkMachine) SetUps() *suite.SetUps { return &m.t.setUps }
+// Deaths knows where programs of suites have crashed or hung here.
+func (m chunkMachine) Deaths() *suite.Deaths { return &m.t.deaths }
 
 // NoProgram reports whether a program could not be launched since it is not here, or cannot run here.
 func (chunkMachine) NoProgram(err error) bool { return fault(err).Cause == labmesh.CauseProgram }

@@ -1,6 +1,7 @@
 package runner_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -272,4 +273,28 @@ func TestB(t *testing.T) { t.Parallel(); <-asked; panic("bang") }
 `}, suite.Config{Framework: suite.Go, Cases: ids(".::TestA .::TestB"), Args: []string{"-parallel=2"}})
 	got.want(t, ".::TestA", labmesh.TestFailed, "it may have panicked too")
 	got.want(t, ".::TestB", labmesh.TestCrashed, "panic: bang")
+}
+
+// TestAPackageIsGivenUpAtTheThirdTimeoutOfGo, of which each takes 10 minutes by default. TestQ is in quarantine.
+func TestAPackageIsGivenUpAtTheThirdTimeoutOfGo(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	hangs := "package a\nimport \"testing\"\n"
+	for _, name := range ids("Q A B C D") {
+		hangs += "func Test" + name + "(*testing.T) { select {} }\n"
+	}
+	tree := map[string]string{"go.mod": "module m\n", "a/a_test.go": hangs, "b/b_test.go": "package b\nimport \"testing\"\nfunc TestA(*testing.T) {}\n"}
+	conf := suite.Config{Framework: suite.Go, Suite: "s", Args: ids("-timeout=1s"), Quarantine: ids("./a::TestQ"), Cases: ids("./a::TestQ ./a::TestA ./a::TestB")}
+	b := newBed(t)
+	b.run(t, b.attempt(t, tree, conf)).want(t, "./a::TestB", labmesh.TestTimeout, "test timed out")
+
+	conf.Cases = ids("./a::TestC ./a::TestD")
+	got := b.run(t, b.attempt(t, tree, conf))
+	got.want(t, "./a::TestC", labmesh.TestTimeout, "test timed out")
+	got.want(t, "./a::TestD", labmesh.TestError, "it did not run: 3 tests of its package")
+
+	conf.Cases = ids("./a::TestD ./b::TestA")
+	if got = b.run(t, b.attempt(t, tree, conf)); !slices.Equal(got.result.NotRun, ids("./b::TestA")) {
+		t.Errorf("%+v", got.result)
+	}
 }

@@ -58,7 +58,7 @@ func (r *replayed) Compiled() *suite.Compiled { return new(suite.Compiled) }
 
 func (r *replayed) Turns() *suite.Turns { return new(suite.Turns) }
 
-func (r *replayed) SetUps() *suite.SetUps { return new(suite.SetUps) }
+func (r *replayed) Deaths() *suite.Deaths { return new(suite.Deaths) }
 
 func TestChunkIsTakenUpAgainFromItsFiles(t *testing.T) {
 	t.Parallel()

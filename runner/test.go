@@ -26,7 +26,7 @@ type Test struct {
 	python   *pythons
 	compiled suite.Compiled
 	turns    suite.Turns
-	setUps   suite.SetUps
+	deaths   suite.Deaths
 }
 
 // Pytest finds the Python that has pytest, "" for none. That takes an import of it, for which the first chunk

@@ -246,6 +246,15 @@ func TestCrashesAtOnePlaceAreOneFault(t *testing.T) {
 	}
 }
 
+func TestGoTestsThatEndTheirProgramWithTheSameWordsAreOneFault(t *testing.T) {
+	t.Parallel()
+	results := ended("go", ".::TestA crashed crashed while running TestA: it ended its program: 04:56:33 no db",
+		".::TestB crashed crashed while running TestB: it ended its program: 04:56:34 no db", ".::TestC crashed crashed while running TestC: it ended its program: 04:56:35 no disk")
+	if faults := suite.Faults(results, (*suite.Result).Bad); len(faults) != 2 || len(faults[0].Cases) != 2 {
+		t.Errorf("%+v", faults)
+	}
+}
+
 func TestWhatTestsPrintOrTearDownDoesNotMakeThemOneFault(t *testing.T) {
 	t.Parallel()
 	for _, after := range []string{"--- Captured log call ---\ndb.py:3: connected", "in teardown: db\nE   OSError\n\nconftest.py:3: OSError"} {

@@ -34,8 +34,8 @@ type Machine interface {
 	Compiled() *Compiled
 	// Turns knows the programs that run here; always the same.
 	Turns() *Turns
-	// SetUps knows those that have ended interpreters here; always the same.
-	SetUps() *SetUps
+	// Deaths knows where programs have crashed or hung here; always the same.
+	Deaths() *Deaths
 }
 
 // Names of files. What interpreters read and write is in the attempt's directory
@@ -70,6 +70,7 @@ type chunk struct {
 	starts     starts          // of Go packages, or of files and classes
 	shared     float64         // seconds that fixtures of the session took in an interpreter
 	turn       *turn           // of the program at hand
+	deaths     *tryDeaths
 	remarks
 }
 
@@ -97,6 +98,7 @@ func runChunk(ctx context.Context, m Machine, a worker.Attempt, conf Config) (la
 	if err != nil {
 		return labmesh.Outcome{}, err
 	}
+	c.deaths = m.Deaths().of(c)
 	switch c.conf.Framework {
 	case Go:
 		return newGoChunk(c).run(ctx)
@@ -106,7 +108,7 @@ func runChunk(ctx context.Context, m Machine, a worker.Attempt, conf Config) (la
 		note(&o)
 		return o, err
 	}
-	return newPyChunk(c, m.SetUps()).run(ctx)
+	return newPyChunk(c).run(ctx)
 }
 
 func newChunk(m Machine, a worker.Attempt, conf Config) (*chunk, error) {

@@ -19,6 +19,9 @@ func (s *goSession) crashed(top string, exit process.Exit, err error) {
 		message: fmt.Sprintf("crashed while running %s: %s\n%s", top, goEnding(exit, err, text+"\n"+rest)+t.within(&s.said.last), text+rest)}
 	if strings.Contains(text+rest, "panic: test timed out after ") {
 		v.verdict = labmesh.TestTimeout
+		if id := s.want[s.want.of(top)]; !s.c.quarantine[id] && !likeAny(s.c.conf.Quarantine, id) {
+			s.c.deaths.change(s.dirOf, func(d *deaths) { d.count++ })
+		}
 	}
 	s.finish(t, top, v)
 }

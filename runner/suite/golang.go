@@ -65,6 +65,11 @@ func (c *goChunk) run(ctx context.Context) (o labmesh.Outcome, err error) {
 		if !c.clashed() { // else all of it again: what came before may be what has the port
 			left, c.turn = c.open(), &turn{}
 		}
+		if c.giveUp(left) {
+			if left = c.open(); c.conf.Suite != "" { // the rest goes back: after a restart this worker would number its programs otherwise
+				left = nil
+			}
+		}
 		if len(left) == 0 {
 			for _, crash := range c.crashes {
 				c.record(crash.verdict)

@@ -19,6 +19,22 @@ const (
 	aroundLeast = 20 * time.Second // for what comes before the first test of a package and after the last, however short the time of a test
 )
 
+// ownTimeoutsMax is how many tests of a package may run past Go's own -timeout on a worker. At home the first ends the package:
+// where all wait for the same, each would take 10 minutes.
+const ownTimeoutsMax = 3
+
+// giveUp gives an error to those cases whose package has had as many, and reports whether there were any.
+func (c *goChunk) giveUp(cases []string) (some bool) {
+	for _, id := range cases {
+		if dir, name, _ := strings.Cut(id, "::"); c.deaths.get(dir).count >= ownTimeoutsMax {
+			some = true
+			c.record(verdict{id: id, file: dir, name: name, verdict: labmesh.TestError,
+				message: fmt.Sprintf("it did not run: %d tests of its package had run past the -timeout of Go", ownTimeoutsMax)})
+		}
+	}
+	return some
+}
+
 // aroundMax is how long a package may take before its first test and after its last. 0 leaves that to Go, which gives a test
 // program 10 minutes where no test has a timeout of its own.
 func aroundMax(conf *Config) time.Duration {

@@ -15,7 +15,7 @@ func TestFailuresWithoutOutputAreWaitedForOnceInALook(t *testing.T) {
 			ids = append(ids, fmt.Sprintf("a.py::test_%d", n))
 		}
 		c, cases := quietIn(t, t.TempDir(), Config{Framework: Pytest, Cases: ids})
-		s, began := newSession(newPyChunk(c, new(SetUps)), ids), time.Now()
+		s, began := newSession(newPyChunk(c), ids), time.Now()
 		for n, id := range ids {
 			if n == 50 {
 				s.look(time.Now())

@@ -36,7 +36,7 @@ type plan struct {
 	Timeout    float64  `json:"timeout,omitempty"` // seconds until the stacks of a test are written
 	FailFast   bool     `json:"fail_fast,omitempty"`
 	Quarantine []string `json:"quarantine,omitempty"`
-	Fatal      []string `json:"fatal,omitempty"` // see [SetUps]
+	Fatal      []string `json:"fatal,omitempty"` // keys of set-ups that are not to be tried again
 	HashSeed   string   `json:"hash_seed,omitempty"`
 	Repository string   `json:"repository,omitempty"`   // by which tests import a root that is a package
 	Among      bool     `json:"among_others,omitempty"` // other programs of its suite may run on this machine meanwhile
@@ -64,13 +64,12 @@ type pyChunk struct {
 	py   string // the interpreter
 	work *division
 
-	setUps *runSetUps
 	broken internalErrors
 	narrow bool // interpreters import the files of their cases alone: another file of the suite has ended one
 }
 
-func newPyChunk(c *chunk, setUps *SetUps) *pyChunk {
-	return &pyChunk{chunk: c, work: &division{c: c, asked: make(chan change)}, setUps: setUps.of(c)}
+func newPyChunk(c *chunk) *pyChunk {
+	return &pyChunk{chunk: c, work: &division{c: c, asked: make(chan change)}}
 }
 
 func (c *pyChunk) run(ctx context.Context) (o labmesh.Outcome, err error) {
@@ -134,7 +133,7 @@ func (c *pyChunk) planOf(n int, cases []string) plan {
 		suite = nil
 	}
 	return plan{Paths: files(cases), Suite: suite, Args: c.conf.Args, Cases: cases, Places: c.placesOf(cases), Timeout: c.conf.CaseTimeout, FailFast: c.conf.FailFast, Quarantine: c.conf.Quarantine,
-		Fatal: c.setUps.fatal()}
+		Fatal: c.deaths.fatal(setUpTries)}
 }
 
 // takeShare makes cases of the tests that an interpreter has found in the chunk's share, and notes them among that one's own.

@@ -214,7 +214,7 @@ func (s *session) line(line []byte) {
 			s.c.a.Flush() // it gets more, or may end, when its verdicts are known
 		}
 	case kindSetUp:
-		s.shared.setsUp(s.c, e.ID)
+		s.shared.setsUp(s.c.chunk, e.ID)
 	case kindTearDown:
 		s.shared.down = strings.TrimSpace(e.Text)
 	case kindEnd:
@@ -272,7 +272,7 @@ func (s *session) end(e event) {
 	}
 	switch e.Verdict {
 	case labmesh.TestPassed, labmesh.TestFailed, labmesh.TestError, labmesh.TestSkipped, labmesh.TestXFailed, labmesh.TestXPassed:
-		if s.c.setUps.passOn(&e); e.Stops != "" && s.stops != "" {
+		if passOn(s.c.deaths, &e); e.Stops != "" && s.stops != "" {
 			e.Text, s.blamed = e.Text+junit.Stops(s.stops), true
 		}
 		if e.Of != "" { // nobody would miss it
@@ -304,7 +304,7 @@ func (s *session) say(id string, v labmesh.TestVerdict, seconds float64, message
 		return // nobody asked, or it is known
 	}
 	if s.ended++; v == labmesh.TestCrashed || v == labmesh.TestTimeout {
-		s.shared.endedIn(s.c, v, strings.TrimPrefix(message, crashedAt(id)))
+		s.shared.endedIn(s.c.chunk, v, strings.TrimPrefix(message, crashedAt(id)))
 	}
 	file, name, params := parts(id)
 	if v.Bad() {

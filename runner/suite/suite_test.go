@@ -171,7 +171,8 @@ func quietIn(t testing.TB, dir string, conf Config) (*chunk, *[]labmesh.TestCase
 	var cases []labmesh.TestCase
 	a := worker.Attempt{Dir: dir, Output: output.New(dir), Record: func(more []labmesh.TestCase) { cases = append(cases, more...) }}
 	t.Cleanup(a.Output.Close)
-	return &chunk{a: a, conf: conf, dir: newWorkDir(a), quarantine: map[string]bool{}, ended: map[string]bool{}, counts: map[labmesh.TestVerdict]int{}, turn: &turn{}}, &cases
+	return &chunk{a: a, conf: conf, dir: newWorkDir(a), quarantine: map[string]bool{}, ended: map[string]bool{}, counts: map[labmesh.TestVerdict]int{}, turn: &turn{},
+		deaths: &tryDeaths{at: map[string]deaths{}}}, &cases
 }
 
 // FuzzEvents has what programs wrote read as events: whatever it is, a case gets
@@ -190,7 +191,7 @@ func FuzzEvents(f *testing.F) {
 				line([]byte)
 				look(time.Time) bool
 			}
-			py, g := newSession(newPyChunk(c, new(SetUps)), c.conf.Cases), newGoSession(newGoChunk(c), "a", c.conf.Cases)
+			py, g := newSession(newPyChunk(c), c.conf.Cases), newGoSession(newGoChunk(c), "a", c.conf.Cases)
 			py.plan.Events, g.events = os.DevNull, os.DevNull
 			if w = py; framework == Go {
 				w = g
