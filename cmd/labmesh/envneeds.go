@@ -13,6 +13,7 @@ import (
 	"github.com/labmesh/labmesh/api"
 	"github.com/labmesh/labmesh/client"
 	"github.com/labmesh/labmesh/cmd/labmesh/detect"
+	"github.com/labmesh/labmesh/node/datadir"
 	"github.com/labmesh/labmesh/worker/environment"
 )
 
@@ -149,5 +150,5 @@ func nodeHere(lookup func(string) (string, bool)) bool {
 		dir = client.DefaultDataDir(func(name string) string { value, _ := lookup(name); return value })
 	}
 	_, err := os.Stat(filepath.Join(dir, "api.json"))
-	return err == nil || errors.Is(err, os.ErrPermission) || startsFirst(dir)
+	return err == nil || errors.Is(err, os.ErrPermission) || datadir.JustOpened(dir)
 }

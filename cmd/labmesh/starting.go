@@ -2,10 +2,6 @@ package main
 
 import (
 	"cmp"
-	"errors"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/labmesh/labmesh/client"
@@ -13,20 +9,9 @@ import (
 )
 
 const (
-	firstStartMax  = 15 * time.Second // for which commands wait for a node that starts for the first time
-	firstStartSaid = 2 * time.Second  // after which they say so
+	firstStartSaid = 2 * time.Second // after which a command says that it waits
 	firstStartPoll = 20 * time.Millisecond
 )
-
-// startsFirst reports whether a node has just made a data dir, and has not yet written there where it answers. Its lock is not
-// tried: a node that starts at that moment would find it taken.
-func startsFirst(dir string) bool {
-	if _, err := os.Stat(filepath.Join(dir, "api.json")); !errors.Is(err, fs.ErrNotExist) {
-		return false
-	}
-	lock, err := os.Stat(filepath.Join(dir, datadir.LockFile))
-	return err == nil && time.Since(lock.ModTime()).Abs() < firstStartMax
-}
 
 // awaitFirstStart lets a command follow `labmesh up &` at once: a node that joins a mesh has no key until it has caught up.
 func (a *app) awaitFirstStart() error {
@@ -36,7 +21,7 @@ func (a *app) awaitFirstStart() error {
 	dir := cmp.Or(a.dataDir, a.getenv("LABMESH_DATA_DIR"), client.DefaultDataDir(a.getenv))
 	say := time.NewTimer(firstStartSaid)
 	defer say.Stop()
-	for startsFirst(dir) {
+	for datadir.JustOpened(dir) {
 		select {
 		case <-a.interrupted:
 			return exitError{exitInterrupted, ""}

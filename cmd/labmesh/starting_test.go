@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/labmesh/labmesh/internal/must"
+	"github.com/labmesh/labmesh/node/datadir"
 )
 
 // onWrite is a stream that does something when it is written to.
@@ -21,14 +21,13 @@ func (do onWrite) Write(p []byte) (int, error) {
 
 func TestACommandWaitsForANodeThatStartsForTheFirstTime(t *testing.T) {
 	t.Parallel()
-	for _, then := range []string{"it is ready", "Ctrl-C", "that was long ago"} {
+	for _, then := range []string{"it is ready", "Ctrl-C", "it has ended"} {
 		t.Run(then, func(t *testing.T) {
 			t.Parallel()
 			dir, interrupted := t.TempDir(), make(chan struct{})
-			lock := filepath.Join(dir, "lock")
-			must.Do(t, os.WriteFile(lock, nil, 0o600))
-			if then == "that was long ago" {
-				must.Do(t, os.Chtimes(lock, time.Time{}, time.Now().Add(-time.Minute)))
+			must.Do(t, must.Get(datadir.Open(dir))(t).Close()) // a start that has failed
+			if then != "it has ended" {
+				defer must.Get(datadir.Open(dir))(t).Close()
 			}
 			a := newApp(nil, io.Discard, onWrite(func() {
 				if then == "Ctrl-C" {
@@ -45,7 +44,7 @@ func TestACommandWaitsForANodeThatStartsForTheFirstTime(t *testing.T) {
 			case exitCode(err) == exitInterrupted:
 				got = "Ctrl-C"
 			case strings.Contains(err.Error(), "no labmesh node found"):
-				got = "that was long ago"
+				got = "it has ended"
 			default:
 				t.Fatal(err)
 			}

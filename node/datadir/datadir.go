@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -81,7 +82,28 @@ func Open(path string) (*Dir, error) {
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	return &Dir{Path: path, lock: f}, nil
+	d := &Dir{Path: path, lock: f}
+	d.stamp(time.Now())
+	return d, nil
+}
+
+// stamp gives the lock the time that [JustOpened] reads.
+func (d *Dir) stamp(at time.Time) {
+	t := unix.NsecToTimeval(at.UnixNano())
+	_ = unix.Futimes(int(d.lock.Fd()), []unix.Timeval{t, t}) // without it a command waits in vain, or does not wait
+}
+
+// firstStartMax is how long a node is taken to be starting.
+const firstStartMax = 15 * time.Second
+
+// JustOpened reports whether a node has just opened a data dir, and has not yet written there where it answers. The lock is not
+// tried: a node that starts at that moment would find it taken.
+func JustOpened(path string) bool {
+	if _, err := os.Stat(filepath.Join(path, apiFile)); !errors.Is(err, fs.ErrNotExist) {
+		return false
+	}
+	lock, err := os.Stat(filepath.Join(path, LockFile))
+	return err == nil && time.Since(lock.ModTime()).Abs() < firstStartMax
 }
 
 // File is the path of a file in the data dir.
@@ -89,6 +111,7 @@ func (d *Dir) File(name string) string { return filepath.Join(d.Path, name) }
 
 // Close lets another node have the directory.
 func (d *Dir) Close() error {
+	d.stamp(time.Now().Add(-2 * firstStartMax))
 	if err := d.lock.Close(); err != nil && !errors.Is(err, os.ErrClosed) {
 		return fmt.Errorf("release data dir %s: %w", d.Path, err)
 	}
