@@ -84,7 +84,7 @@ func cause(r *Result, reason string) string {
 	switch {
 	case r.Verdict == labmesh.TestCrashed, r.Verdict == labmesh.TestTimeout:
 		message = strings.TrimPrefix(junit.WithoutNotes(message), "crashed while running "+r.Case.Name+":") // as Go names it
-		return timeLike.ReplaceAllString(strings.ReplaceAll(message, r.Case.ID, ""), "") // its stacks say where it was
+		return timeLike.ReplaceAllString(strings.ReplaceAll(message, r.Case.ID, ""), "")                    // its stacks say where it was
 	case !r.Verdict.Bad() || notImported.MatchString(reason) || strings.HasSuffix(strings.TrimSpace(message), "[build failed]"):
 		return reason
 	case r.Verdict == labmesh.TestFailed && (at == "" || strings.HasPrefix(at, `File "/`) || strings.HasPrefix(at, "\n/")) && ofCheck.MatchString(reason),
