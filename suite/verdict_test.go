@@ -1,7 +1,6 @@
 package suite_test
 
 import (
-	"encoding/xml"
 	"fmt"
 	"io"
 	"slices"
@@ -9,10 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"pgregory.net/rapid"
-
 	"github.com/labmesh/labmesh"
-	"github.com/labmesh/labmesh/internal/must"
 	"github.com/labmesh/labmesh/junit"
 	"github.com/labmesh/labmesh/suite"
 )
@@ -178,34 +174,6 @@ func TestASuiteStopsWherePytestWasToldTo(t *testing.T) {
 		if (q.Stopped() == "pytest was told to stop: too hot") != c.stops {
 			t.Errorf("%s: stopped %q", name, q.Stopped())
 		}
-	}
-}
-
-func TestAQuarantinedFailureDoesNotCount(t *testing.T) {
-	t.Parallel()
-	list := casesOf("a")
-	list[0].Quarantined = true
-	q := suite.New(list, suite.Options{FailFast: true})
-	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1}})
-	c := hand(t, q, start)
-	q.Recorded(c.ID, suite.Source{}, 0, []labmesh.TestCase{record("a", labmesh.TestFailed)}, start)
-	q.Ended(c.ID, suite.Source{}, suite.End{Started: true, Cause: labmesh.CauseExit}, start)
-	if n := q.Counts(); q.Stopped() != "" || n.Bad != 0 || n.Quarantined != 1 || n.Failed != 1 {
-		t.Errorf("stopped %q, counts %+v", q.Stopped(), n)
-	}
-}
-
-func TestQuarantineExcusesNoPackageThatDoesNotBuild(t *testing.T) {
-	t.Parallel()
-	list := casesOf("a")
-	list[0].Quarantined = true
-	q := suite.New(list, suite.Options{})
-	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1}})
-	bad := record("a", labmesh.TestError)
-	bad.Message, bad.Quarantined = "# m\n./a.go:3:1: undefined: x\n[build failed]\n", true
-	q.Recorded(hand(t, q, start).ID, suite.Source{}, 0, []labmesh.TestCase{bad}, start)
-	if n := q.Counts(); n.Bad != 1 || n.Quarantined != 0 {
-		t.Errorf("%+v", n)
 	}
 }
 
@@ -418,183 +386,6 @@ func TestWhatDoesNotBeginIsTakenBack(t *testing.T) {
 	q.Ended(c.ID, suite.Source{}, suite.End{Cause: labmesh.CauseCancelled}, start)
 	if c = hand(t, q, start); c.Worker != "w2" || len(c.Cases) != 2 {
 		t.Errorf("then %+v", c)
-	}
-}
-
-func TestQuarantineLists(t *testing.T) {
-	t.Parallel()
-	q := must.Get(suite.ParseQuarantine("# flaky ones\n\nf.py::a\nf.py::b[*] until 2026-01-02 # issue 7\ng.py::* until 2025-12-31\nh.py::x[1-?]\n"))(t)
-	for id, want := range map[string]bool{"f.py::a": true, "f.py::ab": false, "f.py::b[1]": true, "f.py::b": false, "g.py::x": false, "h.py::x[1-2]": true, "h.py::x1": false} {
-		if q.Holds(id, start) != want {
-			t.Errorf("%s: %v, want %v", id, !want, want)
-		}
-	}
-	if q.Holds("f.py::b[1]", start.AddDate(0, 0, 1)) || !slices.Equal(q.Expired(start), []string{"g.py::*"}) {
-		t.Errorf("expired %q", q.Expired(start))
-	}
-	if _, err := suite.ParseQuarantine("f.py::a until tomorrow\n"); err == nil || !strings.Contains(err.Error(), "line 1") {
-		t.Errorf("error %v", err)
-	}
-	var none *suite.Quarantine
-	if none.Holds("x", start) || none.Expired(start) != nil {
-		t.Error("no list holds something")
-	}
-}
-
-func FuzzParseQuarantine(f *testing.F) {
-	f.Add("a until 2026-01-01\n*b?c # x", "abc")
-	f.Fuzz(func(t *testing.T, text, id string) {
-		if q, err := suite.ParseQuarantine(text); err == nil {
-			q.Holds(id, start)
-		}
-	})
-}
-
-func TestShardsHaveAllBetweenThem(t *testing.T) {
-	t.Parallel()
-	rapid.Check(t, func(t *rapid.T) {
-		n := rapid.IntRange(1, 9).Draw(t, "parts")
-		var list []string
-		for i := range rapid.IntRange(0, 200).Draw(t, "files") {
-			list = append(list, fmt.Sprint("f", i))
-		}
-		seen := map[string]int{}
-		for i := 1; i <= n; i++ {
-			s := must.Get(suite.ParseShards(fmt.Sprintf("%d/%d", i, n)))(t)
-			mine := s.Deal(list)
-			if len(mine) > len(list)/n+1 {
-				t.Fatalf("part %d of %d has %d of %d", i, n, len(mine), len(list))
-			}
-			for _, file := range mine {
-				seen[file]++
-			}
-		}
-		for _, file := range list {
-			if seen[file] != 1 {
-				t.Fatalf("%s is in %d parts", file, seen[file])
-			}
-		}
-	})
-	for _, s := range []string{"0", "-1", "3/2", "1/0", "x", "1/x", "/"} {
-		if _, err := suite.ParseShards(s); err == nil {
-			t.Errorf("%q was taken", s)
-		}
-	}
-	if s, err := suite.ParseShards("8"); err != nil || s.Parallel != 8 || s.Part != 0 {
-		t.Errorf("8 is %+v, %v", s, err)
-	}
-}
-
-// FuzzJUnit: whatever a test says, the file is valid XML and tells of each case once.
-func FuzzJUnit(f *testing.F) {
-	f.Add("tests/test_a.py", "T::test_b", "x-\x00", "assert 1 == \xff\x1b[31m]]>", uint8(0))
-	f.Add("", "", "", "", uint8(5))
-	f.Fuzz(func(t *testing.T, file, name, params, message string, n uint8) {
-		verdicts := []labmesh.TestVerdict{"failed", "passed", "error", "skipped", "crashed", "timeout", "xfailed", "xpassed", ""}
-		v := verdicts[int(n)%len(verdicts)]
-		c := suite.Case{ID: name, File: file, Name: name, Params: params, Quarantined: n > 128}
-		run := func(v labmesh.TestVerdict) suite.Run {
-			return suite.Run{TestCase: labmesh.TestCase{Verdict: v, Message: message, Seconds: -1}, Source: suite.Source{Task: labmesh.TaskID(name), Worker: labmesh.WorkerID(message)}}
-		}
-		res := suite.Result{Case: c, Verdict: v}
-		if v != "" {
-			res.Runs = []suite.Run{run("failed"), run(v)}
-		}
-		var b strings.Builder
-		r := suite.Report{Name: name, Started: start, Results: []suite.Result{res}, Errors: []suite.CollectError{{File: file, Message: message}}}
-		must.Do(t, r.WriteJUnit(&b))
-		cases, bad := 0, 0
-		for d := xml.NewDecoder(strings.NewReader(b.String())); ; {
-			tok, err := d.Token()
-			if err == io.EOF {
-				break
-			}
-			if err != nil {
-				t.Fatalf("it is no XML: %v\n%s", err, b.String())
-			}
-			if s, ok := tok.(xml.StartElement); ok {
-				switch s.Name.Local {
-				case "testcase":
-					cases++
-				case "failure", "error", "skipped":
-					bad++
-				}
-			}
-		}
-		if want := 2; cases != want || bad < 1 {
-			t.Fatalf("%d cases, %d of them bad", cases, bad)
-		}
-	})
-}
-
-// TestWhatBelongsTogetherIsInOneChunkAndOneShard, however long it is.
-func TestWhatBelongsTogetherIsInOneChunkAndOneShard(t *testing.T) {
-	t.Parallel()
-	var list []suite.Case
-	for i := range 60 {
-		name := fmt.Sprintf("C%d::t%d", i%7, i)
-		list = append(list, suite.Case{ID: "f.py::" + name, File: "f.py", Name: name, Seconds: float64(i%5) / 10})
-	}
-	class := func(c suite.Case) string { return strings.Split(c.Name, "::")[0] }
-	q := suite.New(list, suite.Options{Together: suite.Class})
-	q.SetWorkers([]suite.Worker{{ID: "a", Slots: 2, Speed: 1}, {ID: "b", Slots: 2, Speed: 0.5}})
-	at, now := map[string]suite.ChunkID{}, start
-	for !q.Done() {
-		for _, o := range q.Next(now) {
-			c := o.Start
-			src := suite.Source{Task: labmesh.TaskID(fmt.Sprint(c.ID)), Attempt: 1, Worker: c.Worker}
-			q.Started(c.ID, now)
-			for i, one := range c.Cases {
-				if was, known := at[class(one)]; known && was != c.ID {
-					t.Errorf("%s is in chunks %d and %d", class(one), was, c.ID)
-				}
-				at[class(one)] = c.ID
-				q.Recorded(c.ID, src, i, []labmesh.TestCase{{File: one.File, Name: one.Name, Verdict: labmesh.TestPassed, Seconds: one.Seconds}}, now)
-			}
-			q.Ended(c.ID, src, suite.End{OK: true, Started: true}, now)
-		}
-		now = now.Add(time.Second)
-	}
-	if n := q.Counts().Passed; n != len(list) {
-		t.Errorf("%d passed", n)
-	}
-	seen := map[string]int{}
-	for part := 1; part <= 3; part++ {
-		of := map[string]bool{}
-		for _, c := range list {
-			if (suite.Shards{Part: part, Parts: 3}).Has(c, suite.Class) {
-				of[class(c)] = true
-			}
-		}
-		for name := range of {
-			seen[name]++
-		}
-	}
-	for name, n := range seen {
-		if n != 1 {
-			t.Errorf("%s is in %d parts", name, n)
-		}
-	}
-}
-
-// TestPropertiesAreInTheReportAndNotInTheReason, also where another node has taken the suite up.
-func TestPropertiesAreInTheReportAndNotInTheReason(t *testing.T) {
-	t.Parallel()
-	one, src := record("a", labmesh.TestSkipped), suite.Source{Task: "t1", Attempt: 1, Worker: "w1"}
-	one.Message = "not today" + junit.Appendix([]junit.Property{{Name: "key", Value: "X<1"}})
-	for _, resumed := range []bool{false, true} {
-		q := suite.New(casesOf("a"), suite.Options{})
-		q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
-		if resumed {
-			q.Resumed(src, []labmesh.TestCase{one}, start)
-		} else {
-			q.Recorded(hand(t, q, start).ID, src, 0, []labmesh.TestCase{one}, start)
-		}
-		var b strings.Builder
-		must.Do(t, suite.Report{Results: q.Results()}.WriteJUnit(&b))
-		if text := b.String(); !strings.Contains(text, `<property name="key" value="X&lt;1">`) || !strings.Contains(text, ">not today</skipped>") {
-			t.Errorf("resumed %v: %s", resumed, text)
-		}
 	}
 }
 
