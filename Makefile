@@ -90,7 +90,7 @@ test-workflows: ## the jobs in examples/ci against the schemas of their build se
 needs:
 	@scripts/needs
 
-test: needs fmt vet test-python short ## every package, whole meshes and real processes, a sample of each kind: 6 minutes on two cores
+test: needs fmt vet test-python short ## every package, whole meshes and real processes, a sample of each kind: about 20 minutes on two cores
 
 short: # its tests of real processes mostly wait: four at a time
 	@$(GO) build testing os/exec encoding/json # for the Go suites that tests run, which should not wait for it
