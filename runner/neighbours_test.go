@@ -73,6 +73,26 @@ func TestAPluginMayFailASessionBesideAFailedTest(t *testing.T) {
 	}
 }
 
+// TestAStatusThatAPluginSetsCountsBesideAStop: the failure that pytest was told to stop at is in quarantine.
+func TestAStatusThatAPluginSetsCountsBesideAStop(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	for _, stop := range []string{"node.session.shouldstop = 'smoke'", "node.session.shouldfail = 'smoke'", "pytest.exit('smoke', 7)"} {
+		for does, fails := range map[string]bool{"session.exitstatus = 9": true, "pass": false} {
+			t.Run(stop+", "+does, func(t *testing.T) {
+				t.Parallel()
+				const id = "test_a.py::test_a"
+				conf := "import pytest\ndef pytest_exception_interact(node): " + stop + "\ndef pytest_sessionfinish(session): " + does
+				got := runChunk(t, map[string]string{"test_a.py": "def test_a(): assert 0\ndef test_b(): pass", "conftest.py": conf},
+					suite.Config{Framework: suite.Pytest, Cases: ids(id + " test_a.py::test_b"), Quarantine: ids(id)})
+				if got.outcome.OK == fails || strings.Contains(got.cases["pytest::"].Message, "the exit status was set by") != fails {
+					t.Errorf("%+v\n%+v", got.outcome, got.cases)
+				}
+			})
+		}
+	}
+}
+
 func TestALimitOfASessionCountsBesideAFailedTest(t *testing.T) {
 	t.Parallel()
 	needPytest(t)

@@ -708,7 +708,7 @@ def main():
                 raise
             events.write("summary", text=why)
             code = plugin.status.of_part
-        failed_by, part = plugin.status.set_by, plugin.status.of_part is not None
+        failed_by, part = plugin.status.failed_by(code), plugin.status.of_part is not None
         if code == NO_TESTS and not plan.get("collect") and plugin.order.over is None:
             code = 0  # all that it was to run skipped itself, or others run it
         plugin.end_unfinished()

@@ -37,6 +37,7 @@ class Status:
 
     def __init__(self) -> None:
         self.set_by = ""  # what has failed the session for a reason of its own
+        self.own: int | None = None  # the code that pytest has failed it with, before plugins could set another
         self.passed = False  # whether a test has
         self.last_failed = False  # whether the last one has: a plugin may stop the session for that
         self.of_part: int | None = None  # the exit code by its tests, once it has run a part of the suite
@@ -60,7 +61,12 @@ class Status:
         empty = type(e).__name__ == "StatisticsError" or isinstance(e, ValueError) and str(e).endswith(("an empty sequence", "argument is empty"))
         return self.of_part is not None and not self.passed and (empty or isinstance(e, (ZeroDivisionError, KeyError, IndexError)))
 
+    def failed_by(self, code: int) -> str:
+        """What has failed a session that ends with code, besides its tests or a stop."""
+        return self.set_by or ("" if self.own in (None, code) else "a plugin or a conftest.py, to %d" % code)
+
     def watch(self, session: "Session") -> None:
+        self.own = session.exitstatus or None
         if session.exitstatus == 1:
             kind = type(session)
             session.__class__ = type(kind)(kind.__name__, (kind,), {"exitstatus": self})  # type: ignore[misc]
