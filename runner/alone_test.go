@@ -89,16 +89,6 @@ func saidAlone(t *testing.T, framework suite.Framework, tree map[string]string, 
 	return said, got.Code
 }
 
-// pythonWithPytest is the interpreter that chunks of pytest run in here.
-func pythonWithPytest() string {
-	for _, python := range []string{os.Getenv("LABMESH_PYTHON"), "python3"} {
-		if python != "" && osexec.Command(python, "-c", "import pytest").Run() == nil {
-			return python
-		}
-	}
-	return "/usr/bin/python3"
-}
-
 // told is what chunks say of each test of a tree: one that collects it and one that runs what that has found, or one that begins with all of it.
 func told(t *testing.T, b *bed, tree map[string]string, conf suite.Config, opened bool) map[string]string {
 	t.Helper()

@@ -310,7 +310,7 @@ func TestPythonWithoutPytest(t *testing.T) {
 	if o, r := b.run(t, test(dir+"/plain.py", "x")); !o.OK || r.Runner != "python" || r.Stdout != "plain ['x']\n" {
 		t.Errorf("%+v %+v", o, r)
 	}
-	if hasPytest() {
+	if pythonWithPytest() != "" {
 		t.Skip("this machine has pytest, so the rest cannot be seen")
 	}
 	for file, want := range map[string]struct {
@@ -331,20 +331,9 @@ func TestPythonWithoutPytest(t *testing.T) {
 	}
 }
 
-func hasPytest() bool {
-	for _, python := range []string{os.Getenv("LABMESH_PYTHON"), "python3", "/usr/bin/python3"} {
-		if python != "" && osexec.Command(python, "-c", "import pytest").Run() == nil {
-			return true
-		}
-	}
-	return false
-}
-
 func TestPytest(t *testing.T) {
 	t.Parallel()
-	if !hasPytest() {
-		t.Skip("no python3 with pytest on this machine: apt-get install python3-pytest, or set LABMESH_PYTHON")
-	}
+	needPytest(t)
 	dir := files(t, map[string]string{
 		"test_a.py": "def test_good(): pass\ndef test_bad(): assert 1 == 2\n",
 		"test_b.py": "x = 1\n",

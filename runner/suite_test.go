@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	osexec "os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -70,6 +69,7 @@ func newBed(t testing.TB, options ...runner.Option) *bed {
 		}
 	})
 	runners := must.Get(runner.New(host, os.Environ(), options...))(t)
+	runners[labmesh.Test].(*runner.Test).HasPytest(pythonWithPytest())
 	return &bed{runners[labmesh.Test], dir, time.Minute, t.Context(), 0}
 }
 
@@ -163,29 +163,6 @@ func (c chunk) verdicts() string {
 		fmt.Fprintf(&b, "%s %s\n", id, c.cases[id].Verdict)
 	}
 	return b.String()
-}
-
-func needPytest(t *testing.T) {
-	t.Helper()
-	if !hasPytest() {
-		t.Skip("no python3 with pytest on this machine: apt-get install python3-pytest, or set LABMESH_PYTHON")
-	}
-}
-
-// needPlugin skips a test unless the pytest of the system has the plugin with this module.
-func needPlugin(t *testing.T, module string) {
-	t.Helper()
-	needPytest(t)
-	if osexec.CommandContext(t.Context(), "/usr/bin/python3", "-c", "import pytest, "+module).Run() != nil {
-		t.Skipf("/usr/bin/python3 has no %s: make needs", module)
-	}
-}
-
-func needProgram(t *testing.T, name string) {
-	t.Helper()
-	if _, err := osexec.LookPath(name); err != nil {
-		t.Skipf("no %s on PATH", name)
-	}
 }
 
 func (c chunk) want(t *testing.T, id string, v labmesh.TestVerdict, says string) {
