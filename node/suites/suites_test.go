@@ -28,6 +28,7 @@ func TestHowTheTaskOfASuiteEnds(t *testing.T) {
 		"both":             {rep: run.Report{Counts: suite.Counts{Total: 1, Failed: 1, Bad: 1}, Errors: make([]suite.CollectError, 1)}, want: labmesh.Outcome{Cause: labmesh.CauseTests, Error: "1 of 1 tests failed, 1 file could not be collected"}},
 		"no tests":         {want: labmesh.Outcome{Cause: labmesh.CauseTests, Error: "no tests were found: check the paths and the selection"}},
 		"files skipped":    {rep: run.Report{Framework: run.Pytest, Results: []suite.Result{{Case: suite.Case{Skipped: "no device"}}}, Counts: suite.Counts{Total: 1, Skipped: 1}}, want: labmesh.Outcome{Cause: labmesh.CauseTests, Error: "no tests ran: each file skipped itself"}},
+		"pytest.exit":      {rep: run.Report{Framework: run.Pytest, Results: []suite.Result{{Case: suite.Case{Skipped: "pytest.exit: no rig"}}}, Counts: suite.Counts{Total: 1, Skipped: 1}}, want: labmesh.Outcome{OK: true}},
 		"no mesh":          {err: errors.New("no leader"), want: labmesh.Outcome{Cause: labmesh.CauseTests, Error: "no leader"}},
 		"stopped too soon": {rep: run.Report{Counts: suite.Counts{Total: 3, Passed: 1, NotRun: 2}, Stopped: "no leader"}, want: labmesh.Outcome{Cause: labmesh.CauseTests, Error: "0 of 3 tests failed; no leader"}},
 		"cancelled":        {ctx: cancelled, rep: run.Report{Counts: suite.Counts{Total: 3, Passed: 1, NotRun: 2}}, want: labmesh.Outcome{Cause: labmesh.CauseCancelled, Error: worker.ErrCancelled.Error()}},

@@ -12,6 +12,7 @@ import (
 	"context"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/labmesh/labmesh"
@@ -189,7 +190,10 @@ func (r *Report) OK() bool {
 }
 
 // OnlySkippedFiles reports whether each file of a whole suite has skipped itself: pytest then ends as if it had found no tests.
+// It does not where it was told to end with 0 before it had any.
 func (r *Report) OnlySkippedFiles() bool {
 	return r.Framework == Pytest && !r.Part && r.OK() && len(r.Results) > 0 &&
-		!slices.ContainsFunc(r.Results, func(one suite.Result) bool { return one.Case.Skipped == "" })
+		!slices.ContainsFunc(r.Results, func(one suite.Result) bool {
+			return one.Case.Skipped == "" || strings.HasPrefix(one.Case.Skipped, "pytest.exit: ")
+		})
 }

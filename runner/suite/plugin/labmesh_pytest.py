@@ -112,7 +112,7 @@ class Plugin:
             return  # as by session.shouldstop, between two tests
         # As by pytest.exit(returncode=0); a subtest may have failed before.
         well = getattr(excinfo.value, "returncode", None) == 0 and not any(report.failed for some in (self.reports, *self.beside.values()) for report in some)
-        if well and not hasattr(self.config, "labmesh_session"):  # before it knows its tests
+        if well and not hasattr(self.config, "labmesh_session"):  # before it knows its tests; suite/run/doc.go reads the reason
             self.helpers.say_skipped(self.events, self.share, "pytest", "pytest.exit: %s" % excinfo.value)
         stops = "" if well or not isinstance(excinfo.value, self.pytest.exit.Exception) else first_line(str(excinfo.value)) or "pytest.exit"
         if stops and any(report.failed for report in self.reports):  # as by a hook that ends the session for that failure
