@@ -70,17 +70,22 @@ func TestARecordSaysThatPytestWasToldToStop(t *testing.T) {
 	}
 }
 
-func TestAHookThatRaisesForEachTestStopsTheSuite(t *testing.T) {
+func TestWhatEndsTheSessionAtEachTestStopsTheSuite(t *testing.T) {
 	t.Parallel()
 	needPytest(t)
 	const f = "test_a.py::test_"
-	c := runChunk(t, map[string]string{"conftest.py": "def pytest_runtest_logreport(report): report.nodeid.endswith('good') or report.nope",
-		"test_a.py": "def test_1(): pass\ndef test_2(): pass\ndef test_good(): pass\ndef test_3(): pass\ndef test_4(): pass\ndef test_5(): pass\n"},
-		suite.Config{Framework: suite.Pytest, Cases: []string{f + "1", f + "2", f + "good", f + "3", f + "4", f + "5"}})
-	c.want(t, f+"5", labmesh.TestCrashed, junit.Stops("3 tests in a row have met the same internal error of pytest"))
-	for id, one := range c.cases {
-		if id != f+"5" && junit.WhyStops(one.Message) != "" {
-			t.Errorf("%+v", one)
+	for what, conf := range map[string]string{
+		"internal error of pytest": "def pytest_runtest_logreport(report): report.nodeid.endswith('good') or report.nope",
+		"KeyboardInterrupt":        "def pytest_runtest_setup(item):\n    if item.name != 'test_good': raise KeyboardInterrupt",
+	} {
+		c := runChunk(t, map[string]string{"conftest.py": conf,
+			"test_a.py": "def test_1(): pass\ndef test_2(): pass\ndef test_good(): pass\ndef test_3(): pass\ndef test_4(): pass\ndef test_5(): pass\n"},
+			suite.Config{Framework: suite.Pytest, Cases: []string{f + "1", f + "2", f + "good", f + "3", f + "4", f + "5"}})
+		c.want(t, f+"5", labmesh.TestCrashed, junit.Stops("3 tests in a row have met the same "+what))
+		for id, one := range c.cases {
+			if id != f+"5" && junit.WhyStops(one.Message) != "" {
+				t.Errorf("%+v", one)
+			}
 		}
 	}
 }

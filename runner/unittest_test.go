@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/junit"
 	"github.com/labmesh/labmesh/runner/suite"
 )
 
@@ -266,4 +267,30 @@ class A(unittest.TestCase):
             with self.subTest(i=i): self.fail("as asked") if i == 4000 else self.skipTest("not here")
 `}, suite.Config{Framework: suite.Unittest, Cases: ids("test_a.py::A::test_a")})
 	got.want(t, "test_a.py::A::test_a", labmesh.TestFailed, "AssertionError: as asked")
+}
+
+// TestARecordSaysThatUnittestWasToldToStop, where a test has failed and others are left.
+func TestARecordSaysThatUnittestWasToldToStop(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "python3")
+	const f, stops = "test_a.py::A::test_", "unittest was told to stop: result.stop()"
+	tree := map[string]string{"test_a.py": `import unittest
+class A(unittest.TestCase):
+    def run(self, result):
+        result.failfast = "hasty" in self.id()
+        super().run(result)
+        if "stops" in self.id(): result.stop()
+    def test_fails(self): self.fail()
+    def test_fails_and_stops(self): self.fail()
+    def test_hasty(self): self.fail()
+    def test_passes_and_stops(self): pass
+    def test_z(self): pass
+`}
+	for names, want := range map[string]string{"fails z": "", "fails_and_stops z": stops, "hasty z": stops, "fails_and_stops": "", "passes_and_stops z": ""} {
+		cases := ids(f + strings.ReplaceAll(names, " ", " "+f))
+		c := runChunk(t, tree, suite.Config{Framework: suite.Unittest, Cases: cases})
+		if first, ran := c.cases[cases[0]]; !ran || junit.WhyStops(first.Message) != want || c.result.Errors > 0 {
+			t.Errorf("%s: %+v", names, c.cases)
+		}
+	}
 }

@@ -30,11 +30,11 @@ func (c *closing) endWithin(conf *Config) time.Duration {
 	return cmp.Or(aroundMax(conf), handlersMax)
 }
 
-// toldToStop takes why pytest is to run no more tests. Where none is open after that at hand, this may be a check at the end of the
+// toldToStop takes why a framework is to run no more tests. Where none is open after that at hand, this may be a check at the end of the
 // session, which is no reason to stop other interpreters.
-func (c *closing) toldToStop(why string, open []string, running string) {
+func (c *closing) toldToStop(framework Framework, why string, open []string, running string) {
 	if slices.ContainsFunc(open, func(id string) bool { return id != running && (c.last == nil || id != c.last.ID) }) {
-		c.stops = "pytest was told to stop: " + why
+		c.stops = string(framework) + " was told to stop: " + why
 	}
 }
 

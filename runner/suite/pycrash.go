@@ -24,9 +24,7 @@ func (s *session) crashed(exit process.Exit, how string) {
 		seconds = time.Since(s.since).Seconds()
 	}
 	r := s.output.remains(s.plan.Stack)
-	if s.c.broken.again(s.interrupt, s.ended) {
-		s.stops = fmt.Sprintf("%d tests in a row have met the same internal error of pytest", internalErrorsMax)
-	}
+	s.stops = cmp.Or(s.c.interrupts.again(s.interrupt, s.ended), s.stops)
 	if timer, dump := s.output.watchdog(r); timer != "" && exit.Code == 1 {
 		s.say(s.running, labmesh.TestTimeout, seconds, fmt.Sprintf("it ran past its timeout, and %s ended its interpreter\n%s", timer, dump.where(s.shared.down)))
 		return
@@ -34,21 +32,27 @@ func (s *session) crashed(exit process.Exit, how string) {
 	s.say(s.running, labmesh.TestCrashed, seconds, crashedAt(s.running)+how+"\n"+r.where(s.shared.down)+junit.Stops(s.stops))
 }
 
-// internalErrors counts interpreters in a row that a hook has ended in the same way. One that is broken for all tests would cost a start for each.
-type internalErrors struct {
+// interrupts counts interpreters in a row whose sessions were ended in the same way. A hook or a fixture that does so for all tests would cost
+// a start for each.
+type interrupts struct {
 	last  string
 	times int
 }
 
-const internalErrorsMax = 3
+const interruptsMax = 3
 
-// again takes what has ended an interpreter after so many verdicts, and reports whether that is enough.
-func (e *internalErrors) again(interrupt string, verdicts int) bool {
+// again takes what has ended a session after so many verdicts. Where that is enough, it returns why the suite is to stop.
+func (e *interrupts) again(interrupt string, verdicts int) string {
 	if interrupt != e.last || verdicts > 0 {
-		*e = internalErrors{last: interrupt}
+		*e = interrupts{last: interrupt}
 	}
 	e.times++
-	return e.times >= internalErrorsMax && strings.HasPrefix(interrupt, "an internal error of pytest")
+	for _, what := range []string{"internal error of pytest", "KeyboardInterrupt"} {
+		if e.times >= interruptsMax && strings.HasPrefix(strings.TrimPrefix(interrupt, "an "), what) {
+			return fmt.Sprintf("%d tests in a row have met the same %s", interruptsMax, what)
+		}
+	}
+	return ""
 }
 
 func crashedAt(id string) string { return "crashed while running " + id + ": " }

@@ -64,8 +64,8 @@ type pyChunk struct {
 	py   string // the interpreter
 	work *division
 
-	broken internalErrors
-	narrow bool // interpreters import the files of their cases alone: another file of the suite has ended one
+	interrupts interrupts
+	narrow     bool // interpreters import the files of their cases alone: another file of the suite has ended one
 }
 
 func newPyChunk(c *chunk) *pyChunk {

@@ -22,7 +22,7 @@ type event struct {
 	More    []string            `json:"more"` // items that were collected after that one, or files that are tied
 	Of      string              `json:"of"`   // of a run that nobody has collected: the test that it repeats, else its own id
 	Text    string              `json:"text"`
-	Stops   string              `json:"stops"` // why pytest was told to run no more tests
+	Stops   string              `json:"stops"` // why the framework was told to run no more tests
 	Verdict labmesh.TestVerdict `json:"verdict"`
 	Seconds float64             `json:"seconds"`
 	Code    int                 `json:"code"`
@@ -154,7 +154,7 @@ func (s *session) line(line []byte) {
 		delete(s.c.ended, e.ID) // an interpreter before may have had one too
 	}
 	if e.Stops != "" {
-		s.toldToStop(e.Stops, s.c.open(), s.running)
+		s.toldToStop(s.c.conf.Framework, e.Stops, s.c.open(), s.running)
 	}
 	switch e.Kind {
 	case kindItem:

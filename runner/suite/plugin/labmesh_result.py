@@ -66,7 +66,8 @@ class Result(unittest.TextTestResult):
     def end(self, name: str) -> None:
         verdict, texts, seconds = self.ended[name]
         self.going.pop(name, None)
-        self.events.write("end", **self.run_of(name), verdict=verdict, seconds=round(seconds, 6), text=helpers.clip("\n".join(texts)))
+        told = {"stops": "result.stop()"} if self.shouldStop and not self.fail_fast and verdict in ("failed", "error") else {}
+        self.events.write("end", **self.run_of(name), **told, verdict=verdict, seconds=round(seconds, 6), text=helpers.clip("\n".join(texts)))
         self.times[name] += 1
         self.fixtures.test_ended(name, verdict, "\n".join(texts))
 
