@@ -246,3 +246,27 @@ func TestAListSaysWhatTestsOfPytestShare(t *testing.T) {
 		t.Errorf("%s\nwant %s", got, want)
 	}
 }
+
+// TestADirectoryThatGoModIgnoresRunsWhereItIsNamed, as for go test.
+func TestADirectoryThatGoModIgnoresRunsWhereItIsNamed(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	tree := map[string]string{"go.mod": "module m\n\nignore (\n\t./web // of Node\n\t\"gen\"\n)\n"}
+	for _, dir := range []string{"web", "web/x", "a/gen", "b/web", "b/web/x", "website", "website/x"} {
+		tree[dir+"/x_test.go"] = "package p\nimport \"testing\"\nfunc TestA(*testing.T) {}\n"
+	}
+	for paths, want := range map[string]string{
+		"./web ./a/gen":       "./web ./a/gen",
+		"./web/x":             "./web/x",
+		"./b/web ./website":   "./b/web ./b/web/x ./website ./website/x",
+		"./web/... ./b/web/x": "./b/web/x",
+	} {
+		var got []string
+		for _, l := range runChunk(t, tree, suite.Config{Framework: suite.Go, Collect: true, Paths: ids(paths)}).collected {
+			got = append(got, l.File+l.Error)
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("%s: %v, want %s", paths, got, want)
+		}
+	}
+}

@@ -3,7 +3,6 @@ package suite
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path"
 	"path/filepath"
@@ -252,28 +251,6 @@ func quoted(names []string) string {
 		out[i] = regexp.QuoteMeta(name)
 	}
 	return strings.Join(out, "|")
-}
-
-// goPattern is the pattern of the packages of a path: of a directory and all
-// below it, or of one alone.
-func goPattern(root, p string, alone bool) (string, error) {
-	dir := path.Clean(filepath.ToSlash(strings.TrimSuffix(p, "...")))
-	info, err := os.Stat(filepath.Join(root, filepath.FromSlash(dir)))
-	_, noModule := os.Stat(filepath.Join(root, filepath.FromSlash(dir), "go.mod")) // else Go runs in there, and does not see its name
-	switch {
-	case err != nil:
-		return "", fmt.Errorf("there is no %s here: check the path, and that the bundle holds it", p)
-	case !info.IsDir():
-		return "./" + path.Dir(dir), nil
-	case alone || hidden(path.Base(dir)) && noModule != nil:
-		return "./" + dir, nil
-	}
-	return "./" + dir + "/...", nil
-}
-
-// hidden reports whether Go finds no package in a directory of this name, unless it is named without /... .
-func hidden(name string) bool {
-	return name != "." && strings.ContainsAny(name[:1], "._") || name == "testdata"
 }
 
 // goDir names the package in a directory.
