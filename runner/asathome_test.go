@@ -301,11 +301,20 @@ def no_files():
     yield
     resource.setrlimit(resource.RLIMIT_NOFILE, before)
 @pytest.fixture
+def no_room():
+    before = resource.getrlimit(resource.RLIMIT_FSIZE)
+    resource.setrlimit(resource.RLIMIT_FSIZE, (10, before[1]))
+    yield
+    after = resource.getrlimit(resource.RLIMIT_FSIZE)
+    resource.setrlimit(resource.RLIMIT_FSIZE, before)
+    assert after == (10, before[1])
+@pytest.fixture
 def watched():
     opened.clear()
     yield
     assert not opened
 def test_descriptors(no_files): pass
+def test_size(no_room): pass
 def test_audit(watched): pass
 def test_encoder(monkeypatch): monkeypatch.setattr(json, "_default_encoder", json.JSONEncoder(indent=2))
 def test_reused():
@@ -321,7 +330,7 @@ func TestFixturesMayTakeWhatTheRunnerUses(t *testing.T) {
 	t.Parallel()
 	needPytest(t)
 	c := runChunk(t, map[string]string{"test_a.py": fixturesThatTake}, suite.Config{Framework: suite.Pytest, Share: &suite.Share{Parts: 1}, Paths: []string{"."}})
-	if !c.outcome.OK || c.result.Passed != 5 {
+	if !c.outcome.OK || c.result.Passed != 6 {
 		t.Errorf("%s%+v", c.verdicts(), c.outcome)
 	}
 }

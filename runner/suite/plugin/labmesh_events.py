@@ -12,6 +12,7 @@ import re
 import sys
 import time
 import zlib
+from errno import EFBIG
 from fcntl import flock, ioctl
 from types import SimpleNamespace
 
@@ -49,6 +50,7 @@ def encoder() -> "Callable[[object], str]":
 own = SimpleNamespace(open=os.open, write=os.write, pread=os.pread, fstat=os.fstat, getpid=os.getpid, flock=flock, getcwd=os.getcwd, access=os.access,
                        readlink=os.readlink, dumps=encoder(), loads=json.JSONDecoder().decode, clock=time.perf_counter, sleep=time.sleep)
 own.locking = None  # the descriptor whose lock is taken between two tests: that is none of theirs
+own.size_limit = None  # what gets and what sets that of files; labmesh_limits.py knows
 first_pid = os.getpid()
 first_environment = dict(os.environ)
 here = os.getcwd()  # where the suite is: modules and tests may go elsewhere
@@ -99,7 +101,22 @@ class Events:
         more["e"] = kind
         data, fd = (own.dumps(more) + "\n").encode("ascii"), self._file.fd()
         while data:
-            data = data[own.write(fd, data):]
+            data = data[self._write_some(fd, data):]
+
+    def _write_some(self, fd: int, data: bytes) -> int:
+        """Writes also beyond a limit on the size of files, which tests set to see what a full disk does."""
+        try:
+            return own.write(fd, data)
+        except OSError as e:
+            if e.errno != EFBIG or own.size_limit is None:
+                raise
+        get_limit, set_limit = own.size_limit
+        soft, hard = get_limit()
+        set_limit((hard, hard))
+        try:
+            return own.write(fd, data)
+        finally:
+            set_limit((soft, hard))
 
     def items(self, names: "list[str]") -> None:
         """Says which tests were collected. No test begins before that, in any interpreter."""

@@ -2,8 +2,9 @@
 import os
 import sys
 from contextlib import suppress
+from functools import partial
 
-from labmesh_events import first_environment
+from labmesh_events import first_environment, own
 
 VARIABLE = "MESH_TEST_OPEN_FILES"
 
@@ -17,6 +18,7 @@ def limit_open_files() -> None:
     with suppress(ImportError, AttributeError, ValueError, OverflowError, OSError):
         import resource
 
+        own.size_limit = partial(resource.getrlimit, resource.RLIMIT_FSIZE), partial(resource.setrlimit, resource.RLIMIT_FSIZE)
         most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
         resource.setrlimit(resource.RLIMIT_NOFILE, (min(int(wanted), most), most))
     sys.path[:] = path
