@@ -17,6 +17,9 @@ TEST_PARALLEL ?= 2
 TEST_TIMEOUT  ?= 20m
 LONGEST       := ./lab ./runner ./node/nodetest # begin first, so that nothing waits for them alone at the end
 
+# These start no goroutines (architecture_test.go sees to that), and would compute for many minutes under the race detector.
+SERIAL := ./api ./junit ./report ./scheduler ./scheduler/policy ./state ./stats ./suite ./sweep
+
 STATICCHECK_VERSION := v0.7.0
 GOLANGCI_VERSION    := v2.12.2
 GOVULNCHECK_VERSION := v1.9.0
@@ -44,7 +47,7 @@ CHAOS ?= -bench . -chaos.long
 SEEDS ?= 2000
 FIRST ?= 1
 
-.PHONY: help build install uninstall packages test-packages fmt vet check needs test test-all test-gpu test-browser pictures test-python test-workflows short race sim fuzz bench bench-browser bench-engine chaos demo lab clean
+.PHONY: help build install uninstall packages test-packages fmt vet check needs test test-all test-gpu test-browser pictures test-python test-workflows short race serial sim fuzz bench bench-browser bench-engine chaos demo lab clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
@@ -123,8 +126,13 @@ pictures: ## the pictures of the manual, from a mesh that works, in docs/picture
 test-python: ## the tests of the Python package (clients/python)
 	@scripts/test-python
 
-race: ## go test -race on every package
-	scripts/gotest -race -count=1 -vet=off -ldflags='-s -w' -p $(TEST_PARALLEL) -timeout $(TEST_TIMEOUT) $(LONGEST) ./...
+race: export GORACE ?= atexit_sleep_ms=0# tests start their own program as a child hundreds of times, and each would wait a second
+race: serial ## every package whole, under the race detector where goroutines may meet
+	scripts/gotest -race -count=1 -vet=off -ldflags='-s -w' -p $(TEST_PARALLEL) -timeout $(TEST_TIMEOUT) $(LONGEST) \
+		$$($(GO) list ./... | sed 's|^github.com/labmesh/labmesh/*|./|' | grep -vxF $(SERIAL:%=-e %))
+
+serial:
+	scripts/gotest $(TESTFLAGS) -p $(TEST_PARALLEL) -timeout $(TEST_TIMEOUT) $(SERIAL)
 
 sim: ## SEEDS (2000) meshes in virtual time through random work and faults (docs/reliability.md)
 	scripts/gotest ./node $(TESTFLAGS) -run 'TestSim$$' -seeds $(SEEDS) -first $(FIRST) -timeout 1h

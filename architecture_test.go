@@ -5,6 +5,7 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -233,6 +234,29 @@ func TestPurePackagesStayPure(t *testing.T) {
 			}
 			return true
 		})
+	}
+}
+
+func TestWhatIsSparedTheRaceDetectorStartsNoGoroutine(t *testing.T) {
+	t.Parallel()
+	_, rest, found := strings.Cut(string(must.Get(os.ReadFile("Makefile"))(t)), "\nSERIAL := ")
+	line, _, _ := strings.Cut(rest, "\n")
+	if !found {
+		t.Fatal("the Makefile has no SERIAL")
+	}
+	serial := strings.Fields(strings.ReplaceAll(line, "./", "labmesh/"))
+	for _, s := range sources(t) {
+		if !slices.Contains(serial, s.pkg) {
+			continue
+		}
+		meet := slices.ContainsFunc(imports(t, s.file), func(p string) bool { return slices.Contains(strings.Split(p, "/"), "sync") })
+		for n := range ast.Preorder(s.file) {
+			_, starts := n.(*ast.GoStmt)
+			meet = meet || starts
+		}
+		if meet {
+			t.Errorf("%s starts goroutines, or is for several: take its package out of SERIAL in the Makefile", s.path)
+		}
 	}
 }
 

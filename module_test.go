@@ -148,9 +148,6 @@ func TestGoFetchesTheModule(t *testing.T) {
 	run(t, old, env, "go", "mod", "tidy", "-e") // the tests of our dependencies need modules that nobody fetched
 	run(t, old, env, "go", "build", "-o", os.DevNull, ".")
 
-	if testing.Short() {
-		return // the whole binary takes minutes to build
-	}
 	run(t, dir, env, "go", "install", module+"/cmd/labmesh@"+commit)
 	if out := run(t, dir, nil, filepath.Join(dir, "labmesh"), "version"); !strings.Contains(out, commit[:12]) {
 		t.Errorf("labmesh version says %q, not the commit %s", out, commit)

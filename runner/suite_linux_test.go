@@ -40,8 +40,11 @@ func TestPytestInSandboxes(t *testing.T) {
 func TestGoInSandboxes(t *testing.T) {
 	t.Parallel()
 	needProgram(t, "go")
+	if testing.Short() {
+		t.Skip("it compiles the standard library first")
+	}
 	inSandboxes(t, func(b *bed, level labmesh.Sandbox) {
-		b.within = 3 * time.Minute // it compiles the standard library first
+		b.within = 3 * time.Minute
 		for _, conf := range []suite.Config{{Framework: suite.Go, Collect: true}, {Framework: suite.Go, Cases: []string{"./sub::TestS"}}} {
 			a := b.attempt(t, goTree, conf)
 			a.Task.Spec.Requirements.Sandbox = level
