@@ -3,7 +3,6 @@ package suite
 import (
 	"context"
 	"errors"
-	"os"
 	"path"
 	"path/filepath"
 	"regexp"
@@ -107,7 +106,7 @@ func (c *goChunk) run(ctx context.Context) (o labmesh.Outcome, err error) {
 func (c *goChunk) goHome(pattern string) (home, rel string) {
 	clean := path.Clean(pattern)
 	for home = strings.TrimSuffix(clean, "/..."); home != "."; home = path.Dir(home) {
-		if _, err := os.Stat(filepath.Join(c.a.Work(), filepath.FromSlash(home), "go.mod")); err == nil {
+		if isModule(filepath.Join(c.a.Work(), filepath.FromSlash(home))) {
 			return home, goDir(path.Clean("." + strings.TrimPrefix(clean, home)))
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"go/scanner"
 	"go/token"
 	"io"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -29,7 +30,7 @@ const listMax = 10 * time.Minute
 type goAsked struct {
 	home     string
 	patterns []string            // of packages, from there
-	named    []string            // those that stand for a directory which was given without /...: each must have a package
+	named    map[string][]string // those that stand for a directory which was given without /..., by that: it must have a package
 	only     map[string][]string // by package: the tests of it that were asked for; "" for all
 }
 
@@ -75,24 +76,27 @@ func (c *goChunk) collectGo(ctx context.Context) (labmesh.Outcome, error) {
 	var modules []*goAsked
 	for _, p := range c.conf.Paths {
 		p, name, one := strings.Cut(p, "::")
-		pattern, err := goPattern(c.a.Work(), p, one)
+		patterns, err := goPatterns(c.a.Work(), p, one)
 		if err != nil {
 			list = append(list, collected{ID: p, File: clipName(p), Error: err.Error()})
 			continue
 		}
-		home, rel := c.goHome(pattern)
+		home, _ := c.goHome(patterns[0])
 		i := slices.IndexFunc(modules, func(m *goAsked) bool { return m.home == home })
 		if i < 0 {
 			i = len(modules)
-			modules = append(modules, &goAsked{home: home, only: map[string][]string{}})
+			modules = append(modules, &goAsked{home: home, named: map[string][]string{}, only: map[string][]string{}})
 		}
 		m := modules[i]
-		m.patterns = append(m.patterns, rel)
-		if !strings.HasSuffix(p, "...") && strings.HasSuffix(rel, "/...") {
-			m.named = append(m.named, "./"+path.Clean(rel)) // as Go says it
-		}
-		if dir := goDir(path.Clean(pattern)); !slices.Contains(m.only[dir], name) {
-			m.only[dir] = append(m.only[dir], name)
+		for _, pattern := range patterns {
+			_, rel := c.goHome(pattern)
+			m.patterns = append(m.patterns, rel)
+			if dir := goDir(path.Clean(p)); !strings.HasSuffix(p, "...") && strings.HasSuffix(patterns[0], "/...") {
+				m.named[dir] = append(m.named[dir], "./"+path.Clean(rel)) // as Go says it
+			}
+			if dir := goDir(path.Clean(pattern)); !slices.Contains(m.only[dir], name) {
+				m.only[dir] = append(m.only[dir], name)
+			}
 		}
 	}
 	without := make([][]goPackage, len(modules))
@@ -211,9 +215,9 @@ func (c *goChunk) findsRaces() bool {
 
 // empty has an error for each directory that was named and has no package, in it or below: for these `go test` fails.
 func (m *goAsked) empty(packages []goPackage) (list []collected) {
-	for _, pattern := range unique(m.named) {
-		if !slices.ContainsFunc(packages, func(p goPackage) bool { return slices.Contains(p.Match, pattern) }) {
-			dir := goDir(path.Join(m.home, strings.TrimSuffix(pattern, "/...")))
+	for _, dir := range slices.Sorted(maps.Keys(m.named)) {
+		within := func(pattern string) bool { return slices.Contains(m.named[dir], pattern) }
+		if !slices.ContainsFunc(packages, func(p goPackage) bool { return slices.ContainsFunc(p.Match, within) }) {
 			why := "there is no package in " + dir + ": it has no Go files, or build constraints exclude them all (-- -tags names tags)"
 			list = append(list, collected{ID: dir, File: clipName(dir), Error: why})
 		}

@@ -11,21 +11,49 @@ import (
 	"golang.org/x/mod/modfile"
 )
 
-// goPattern is the pattern of the packages of a path: of a directory and all
-// below it, or of one alone.
-func goPattern(root, p string, alone bool) (string, error) {
+// goPatterns are those of the packages of a path: of a directory and all below it, or of one alone.
+func goPatterns(root, p string, alone bool) ([]string, error) {
 	dir := path.Clean(filepath.ToSlash(strings.TrimSuffix(p, "...")))
-	info, err := os.Stat(filepath.Join(root, filepath.FromSlash(dir)))
-	_, noModule := os.Stat(filepath.Join(root, filepath.FromSlash(dir), "go.mod")) // else Go runs in there, and does not see its name
+	at := filepath.Join(root, filepath.FromSlash(dir))
+	info, err := os.Stat(at)
 	switch {
 	case err != nil:
-		return "", fmt.Errorf("there is no %s here: check the path, and that the bundle holds it", p)
+		return nil, fmt.Errorf("there is no %s here: check the path, and that the bundle holds it", p)
 	case !info.IsDir():
-		return "./" + path.Dir(dir), nil
-	case alone || noModule != nil && (hidden(path.Base(dir)) || !strings.HasSuffix(p, "...") && ignored(filepath.Join(root, filepath.FromSlash(dir)))):
-		return "./" + dir, nil
+		return []string{"./" + path.Dir(dir)}, nil
+	case alone:
+		return []string{"./" + dir}, nil
+	case isModule(at): // Go runs in there, and does not see its name
+	case !strings.HasSuffix(p, "...") && ignored(at):
+		return []string{"./" + dir}, nil
+	case hidden(path.Base(dir)):
+		return patternsWithin(at, "./"+dir), nil
 	}
-	return "./" + dir + "/...", nil
+	return []string{"./" + dir + "/..."}, nil
+}
+
+func isModule(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, "go.mod"))
+	return err == nil
+}
+
+// patternsWithin a hidden directory of that name find what ./... does in there.
+func patternsWithin(dir, name string) (patterns []string) {
+	entries, _ := os.ReadDir(dir) // Go says why not
+	own := false
+	for _, e := range entries {
+		switch {
+		case hidden(e.Name()) || e.Name() == "vendor":
+		case !e.IsDir():
+			own = own || path.Ext(e.Name()) == ".go"
+		case !isModule(filepath.Join(dir, e.Name())):
+			patterns = append(patterns, name+"/"+e.Name()+"/...")
+		}
+	}
+	if own || len(patterns) == 0 {
+		return slices.Insert(patterns, 0, name)
+	}
+	return patterns
 }
 
 // hidden reports whether Go finds no package in a directory of this name, unless it is named without /... .
