@@ -40,7 +40,7 @@ func (g *guesser) around(at string) {
 		}
 		g.seen = append(g.seen, dir)
 		unnamed := i == len(sources)-1 && filepath.Base(dir) == "src"
-		if name, rel := builtElsewhere(dir, g.installed), g.suite.sourceDir(dir); name != "" {
+		if name, rel := builtElsewhere(dir, g.installed), sourceDir(g.suite.Root, dir); name != "" {
 			g.found.Built = append(g.found.Built, name)
 		} else if rel != "" && (!unnamed || !ofOtherLanguage(dir)) {
 			g.add(rel)

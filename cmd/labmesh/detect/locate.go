@@ -43,7 +43,7 @@ func (p *Suite) locate(bundle string, targets []target) error {
 		p.Root = cwd
 		if p.inside(targets, "") == nil {
 			p.Ship = p.only(targets)
-			p.Beside = p.projectAround()
+			p.Beside = p.withPythonPath(p.projectAround())
 			return nil
 		}
 	}

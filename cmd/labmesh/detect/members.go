@@ -72,7 +72,7 @@ func (g *guesser) member(project string) {
 		sources = []string{at}
 	}
 	for _, dir := range sources {
-		if rel := g.suite.sourceDir(dir); rel != "" && !slices.Contains(g.seen, dir) && builtElsewhere(dir, g.installed) == "" {
+		if rel := sourceDir(g.suite.Root, dir); rel != "" && !slices.Contains(g.seen, dir) && builtElsewhere(dir, g.installed) == "" {
 			g.found.add(root, Late{Dir: rel, Guessed: true}, g.standard)
 		}
 		g.seen = append(g.seen, dir)

@@ -40,9 +40,7 @@ func (p LeftOut) reads(name string) bool {
 func (p LeftOut) Searched(sources []string) (dirs []string) {
 	dirs = slices.Clone(sources)
 	if file := p.configFile(); file != "" && p.Framework == suiterun.Pytest {
-		for _, word := range readConfig(file).words("pythonpath") {
-			dirs = append(dirs, p.sourceDir(filepath.Join(filepath.Dir(file), word)))
-		}
+		dirs = append(dirs, pythonPath(p.Root, file)...)
 	}
 	return slices.DeleteFunc(dirs, func(dir string) bool {
 		return strings.Contains(dir, "__editable__") || // links to the sources

@@ -82,6 +82,21 @@ func (p *Suite) projectAround() (names []string) {
 	return names
 }
 
+// withPythonPath adds to names the directories that the configurations which are sent have pytest search.
+func (p *Suite) withPythonPath(names []string) []string {
+	for _, at := range p.Ship {
+		if p.Framework != suiterun.Pytest || !slices.ContainsFunc(pytestConfigs, func(c pytestConfig) bool { return c.name == path.Base(at) }) {
+			continue
+		}
+		for _, dir := range pythonPath(p.Root, filepath.Join(p.Root, at)) {
+			if dir != "." && !slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(dir+"/", name+"/") }) {
+				names = append(names, dir)
+			}
+		}
+	}
+	return names
+}
+
 // Sent lists what goes to the workers where not all of the root does.
 func (p *Suite) Sent() []string {
 	if len(p.Ship) == 0 {

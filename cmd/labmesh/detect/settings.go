@@ -71,6 +71,16 @@ func group(pattern *regexp.Regexp, text string) string {
 	return ""
 }
 
+// pythonPath are the directories in the root that a configuration has pytest search for modules, as seen from the root.
+func pythonPath(root, config string) (dirs []string) {
+	for _, word := range readConfig(config).words("pythonpath") {
+		if dir := sourceDir(root, filepath.Join(filepath.Dir(config), word)); dir != "" {
+			dirs = append(dirs, dir)
+		}
+	}
+	return dirs
+}
+
 // configFile is the first file that sets pytest up, from the directory that holds all paths up to the root; "" where there is none.
 func (p *Suite) configFile() string {
 	dir := "."

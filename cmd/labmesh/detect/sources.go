@@ -99,7 +99,7 @@ func (p *Suite) Project(ctx context.Context) Project {
 	seen, linked := withParents(seen, packages, p.Root, here)
 	var standard, installed []string
 	for _, dir := range seen {
-		if rel := p.sourceDir(dir); rel != "" {
+		if rel := sourceDir(p.Root, dir); rel != "" {
 			found.add(p.Root, Late{Dir: rel}, slices.Concat(standard, installed))
 		}
 		if name := filepath.Base(dir); name == "site-packages" || name == "dist-packages" {
@@ -133,8 +133,8 @@ func (p *Suite) Project(ctx context.Context) Project {
 }
 
 // sourceDir is a directory or archive as seen from the root; "" where it is not there, not of the project, or fits no PYTHONPATH.
-func (p *Suite) sourceDir(dir string) string {
-	rel, err := filepath.Rel(p.Root, dir)
+func sourceDir(root, dir string) string {
+	rel, err := filepath.Rel(root, dir)
 	if rel = filepath.ToSlash(rel); err != nil || !filepath.IsLocal(rel) || strings.ContainsRune(rel, filepath.ListSeparator) || !holds(dir, "") || ofPython.MatchString(rel) {
 		return ""
 	}

@@ -196,6 +196,20 @@ func TestWhereAProjectHasItsPackages(t *testing.T) {
 	}
 }
 
+func TestOutsideGitWhatPytestSearchesIsSent(t *testing.T) {
+	for _, c := range []struct{ file, text, want string }{
+		{"pytest.ini", "[pytest]\npythonpath = . lib/python tests/help gone ..\n", "pytest.ini tests lib/python"},
+		{"pyproject.toml", "[tool.pytest.ini_options]\npythonpath = [\"lib\"]\n", "pyproject.toml tests lib"},
+		{"tests/pytest.ini", "[pytest]\npythonpath = help ../lib\n", "tests/help lib"},
+		{"tox.ini", "[other]\npythonpath = lib\n", ""},
+	} {
+		t.Chdir(tree(t, map[string]string{c.file: c.text, "tests/test_a.py": pytestFile, "tests/help/a.py": "", "lib/python/b.py": "", "data/big": ""}))
+		if got := strings.Join(must.Get(Find(Ask{Words: []string{"tests/test_a.py"}}))(t).Beside, " "); got != c.want {
+			t.Errorf("with %s: %q, want %q", c.file, got, c.want)
+		}
+	}
+}
+
 // TestOutsideGitAProjectHasItsSourcesSent, and not its data or its virtual environment.
 func TestOutsideGitAProjectHasItsSourcesSent(t *testing.T) {
 	for project, want := range map[string]string{
