@@ -15,37 +15,50 @@ import (
 const importersMax = 5000
 
 var (
-	importLine = regexp.MustCompile(`(?m)^[ \t]*(?:lazy[ \t]+)?import[ \t]+([^\n#;]+)`)
-	fromLine   = regexp.MustCompile(`(?m)^[ \t]*(?:lazy[ \t]+)?from[ \t]+(\.*)([\w.]*)[ \t]+import[ \t]+(\([^)]*\)|[^\n#;]+)`)
+	importLine = regexp.MustCompile(`^(?:from[ \t]+(\.*)([\w.]*)[ \t]+)?import[ \t]+(\([^)]*\)|[^\n#;]+)`)
 	importWord = regexp.MustCompile(`[\w.]+(?:\s+as\s+\w+)?`)
 	importCall = regexp.MustCompile(`\b(?:importorskip|import_module|__import__|patch)\(\s*["'](\w[\w.]*)["']`)
+	pluginList = regexp.MustCompile(`^[^=\n]*=\s*(\[[^\]]*|\([^)]*|[^\n]*)`) // after the name of its variable
+	quotedName = regexp.MustCompile(`["'](\w[\w.]*)["']`)
 	quotedDir  = regexp.MustCompile(`["'](?:/?\.\.?/)*(\w[\w-]*)/?["']`)
 )
 
 // importsOf are the modules that the text of a Python file may import, by their whole names. A relative one counts from dir.
 func importsOf(dir string, text []byte) (modules []string) {
-	for _, m := range importLine.FindAllSubmatch(text, -1) {
-		for _, word := range importWord.FindAll(m[1], -1) {
-			modules = append(modules, string(bytes.Fields(word)[0]))
+	for rest := text; len(rest) > 0; _, rest, _ = bytes.Cut(rest, []byte("\n")) { // an expression over all the text takes ten times as long
+		statement := bytes.TrimLeft(bytes.TrimPrefix(bytes.TrimLeft(rest, " \t"), []byte("lazy ")), " \t")
+		if bytes.HasPrefix(statement, []byte("import")) || bytes.HasPrefix(statement, []byte("from")) {
+			modules = append(modules, importsBy(dir, statement)...)
 		}
 	}
-	for line := range linesWith(text, "import", "patch(") {
+	for line := range linesWith(text, "importorskip(", "import_module(", "__import__(", "patch(") {
 		for _, m := range importCall.FindAllStringSubmatch(line, -1) {
 			modules = append(modules, m[1])
 		}
 	}
-	for _, m := range fromLine.FindAllSubmatch(text, -1) {
-		from := string(m[2])
-		if dots := len(m[1]); dots > 0 {
-			at := dir
-			for range dots - 1 {
-				at = path.Dir(at)
-			}
-			from = strings.Trim(strings.ReplaceAll(at, "/", ".")+"."+from, ".")
+	if _, rest, has := bytes.Cut(text, []byte("pytest_plugins")); has {
+		for _, m := range quotedName.FindAllSubmatch(pluginList.Find(rest), -1) {
+			modules = append(modules, string(m[1]))
 		}
-		for _, word := range importWord.FindAll(m[3], -1) {
-			modules = append(modules, strings.TrimPrefix(from+"."+string(bytes.Fields(word)[0]), "."))
+	}
+	return modules
+}
+
+// importsBy are the modules of the statement that a text begins with.
+func importsBy(dir string, text []byte) (modules []string) {
+	m := importLine.FindSubmatch(text)
+	if m == nil {
+		return nil
+	}
+	from := string(m[2])
+	if dots := len(m[1]); dots > 0 {
+		for range dots - 1 {
+			dir = path.Dir(dir)
 		}
+		from = strings.Trim(strings.ReplaceAll(dir, "/", ".")+"."+from, ".")
+	}
+	for _, word := range importWord.FindAll(m[3], -1) {
+		modules = append(modules, strings.TrimPrefix(from+"."+string(bytes.Fields(word)[0]), "."))
 	}
 	return modules
 }
@@ -54,12 +67,13 @@ func importsOf(dir string, text []byte) (modules []string) {
 type importWalk struct {
 	root  string
 	sent  []string        // the paths that go anyway, and then what was found
+	known []string        // entries that go anyway, and are not read
 	asked map[string]bool // modules
 }
 
-// importedBy lists the entries of root that are needed by the Python files at and below some paths.
-func importedBy(root string, paths []string) []string {
-	w, looked := importWalk{root: root, sent: slices.Clone(paths), asked: map[string]bool{}}, 0
+// importedBy lists the entries of root that are needed by the Python files at and below some paths, besides the known ones.
+func importedBy(root string, paths []string, known ...string) []string {
+	w, looked := importWalk{root: root, sent: slices.Clone(paths), known: known, asked: map[string]bool{}}, 0
 	for _, dir := range filepath.SplitList(os.Getenv("PYTHONPATH")) {
 		if abs, err := filepath.Abs(dir); err == nil && filepath.Dir(abs) == root && abs != root {
 			w.addDir(filepath.Base(abs))
@@ -121,7 +135,7 @@ func (w *importWalk) addDir(name string) {
 }
 
 func (w *importWalk) add(name string) {
-	if !slices.Contains(w.sent, name) {
+	if !slices.Contains(w.sent, name) && !slices.Contains(w.known, name) {
 		w.sent = append(w.sent, name)
 	}
 }

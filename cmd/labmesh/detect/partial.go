@@ -47,7 +47,7 @@ func (p *Suite) only(targets []target) (ship []string) {
 
 // projectAround lists what of the root makes up a project of Python of which only some paths are sent: its modules, its packages and
 // the directories that hold more of them, or the tests. Without these a worker would test the version that it has installed.
-// Where nothing says that the root is a project, only what the tests import counts.
+// What the tests import counts too, and that alone where nothing says that the root is a project.
 func (p *Suite) projectAround() (names []string) {
 	if p.Framework == suiterun.Command && len(p.Ship) > 0 {
 		return otherProject(p.Root)
@@ -79,7 +79,7 @@ func (p *Suite) projectAround() (names []string) {
 			names = append(names, e.Name())
 		}
 	}
-	return names
+	return append(names, importedBy(p.Root, p.Ship, names...)...)
 }
 
 // withPythonPath adds to names the directories that the configurations which are sent have pytest search.

@@ -196,6 +196,23 @@ func TestWhereAProjectHasItsPackages(t *testing.T) {
 	}
 }
 
+func TestAConfigurationKeepsNothingHereThatTestsImport(t *testing.T) {
+	for text, want := range map[string]string{
+		"import app.core":                       "app",
+		"sys.path.insert(0, 'app')":             "app",
+		"pytest_plugins = 'app.core'":           "app",
+		"pytest_plugins = [\n  \"app.core\"\n]": "app",
+		"pytest_plugins = []\nx = 'app.core'":   "",
+	} {
+		for config, too := range map[string]string{"pytest.ini": "pytest.ini tests ", "notes.txt": ""} {
+			t.Chdir(tree(t, map[string]string{config: "", "tests/test_a.py": pytestFile, "tests/conftest.py": text, "app/core.py": "", "scripts/a.py": ""}))
+			if got := strings.Join(must.Get(Find(Ask{Words: []string{"tests"}}))(t).Beside, " "); got != strings.TrimSpace(too+want) {
+				t.Errorf("%s with %s: %q", text, config, got)
+			}
+		}
+	}
+}
+
 func TestOutsideGitWhatPytestSearchesIsSent(t *testing.T) {
 	for _, c := range []struct{ file, text, want string }{
 		{"pytest.ini", "[pytest]\npythonpath = . lib/python tests/help gone ..\n", "pytest.ini tests lib/python"},
