@@ -147,7 +147,7 @@ func TestGoPathsLoseNoTest(t *testing.T) {
 	const text = "package p\n\nimport \"testing\"\n\nfunc TestA(t *testing.T) {}\nfunc TestB(t *testing.T) {}\n"
 	tree := map[string]string{"go.mod": goTree["go.mod"], "a/x_test.go": text, "a/b/x_test.go": text, "_old/x_test.go": text, "_own/go.mod": "module own\n", "_own/c/x_test.go": text,
 		"_x/x_test.go": text, "_x/a/b/x_test.go": text, "_x/_off/x_test.go": text, "_x/m/go.mod": "module own\n", "_x/m/x_test.go": text,
-		"a/testdata/p/x_test.go": text, "a/testdata/data/file": "", ".ci/data/file": "", "never/x_test.go": "//go:build never\n\n" + text}
+		"a/testdata/gen.go": "//go:build ignore\n\npackage main\n", "a/testdata/vendor/x_test.go": text, "a/testdata/p/x_test.go": text, "a/testdata/data/file": "", ".ci/data/file": "", "never/x_test.go": "//go:build never\n\n" + text}
 	const none = "there is no package in ./never: it has no Go files, or build constraints exclude them all (-- -tags names tags)"
 	for paths, want := range map[string]string{
 		"./a/b::TestA ./a/...": "./a/b::TestA ./a/b::TestB ./a::TestA ./a::TestB",
@@ -157,7 +157,7 @@ func TestGoPathsLoseNoTest(t *testing.T) {
 		"./_old/...":           "./_old::TestA ./_old::TestB",
 		"./_x/...":             "./_x::TestA ./_x::TestB ./_x/a/b::TestA ./_x/a/b::TestB",
 		"./_x/a ./_x":          "./_x/a/b::TestA ./_x/a/b::TestB ./_x::TestA ./_x::TestB",
-		"./a/testdata":         "./a/testdata/p::TestA ./a/testdata/p::TestB",
+		"./a/testdata":         "./a/testdata/p::TestA ./a/testdata/p::TestB ./a/testdata/vendor::TestA ./a/testdata/vendor::TestB",
 		"./a/b ./.ci":          "./.ci" + strings.Replace(none, "never", ".ci", 1) + " ./a/b::TestA ./a/b::TestB",
 		". ./a ./a/b":          "./a::TestA ./a::TestB ./a/b::TestA ./a/b::TestB",
 		"./_own ./_own/c":      "./_own/c::TestA ./_own/c::TestB",

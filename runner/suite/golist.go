@@ -31,6 +31,7 @@ type goAsked struct {
 	home     string
 	patterns []string            // of packages, from there
 	named    map[string][]string // those that stand for a directory which was given without /..., by that: it must have a package
+	perhaps  []string            // those that are parts of such a pattern with /..., and need not have a package
 	only     map[string][]string // by package: the tests of it that were asked for; "" for all
 }
 
@@ -90,8 +91,10 @@ func (c *goChunk) collectGo(ctx context.Context) (labmesh.Outcome, error) {
 		m := modules[i]
 		for _, pattern := range patterns {
 			_, rel := c.goHome(pattern)
-			m.patterns = append(m.patterns, rel)
-			if dir := goDir(path.Clean(p)); !strings.HasSuffix(p, "...") && strings.HasSuffix(patterns[0], "/...") {
+			if m.patterns = append(m.patterns, rel); len(patterns) > 1 {
+				m.perhaps = append(m.perhaps, rel)
+			}
+			if dir := goDir(path.Clean(p)); !strings.HasSuffix(p, "...") && (len(patterns) > 1 || strings.HasSuffix(pattern, "/...")) {
 				m.named[dir] = append(m.named[dir], "./"+path.Clean(rel)) // as Go says it
 			}
 			if dir := goDir(path.Clean(pattern)); !slices.Contains(m.only[dir], name) {
@@ -136,6 +139,7 @@ func (c *goChunk) listGo(ctx context.Context, n int, m *goAsked) (list []collect
 	if cause, message, stopped := worker.Stopped(ctx); stopped {
 		return nil, nil, labmesh.Outcome{Cause: cause, Error: message}, nil
 	}
+	packages = slices.DeleteFunc(packages, m.noPackage)
 	if why != "" {
 		list = append(list, collected{Error: c.message(why)})
 	} else {
@@ -211,6 +215,12 @@ func (c *goChunk) askForTests(ctx context.Context, file, home, pkg string) ([]st
 func (c *goChunk) findsRaces() bool {
 	all := splitArgs(append(strings.Fields(c.a.Task.Spec.Env["GOFLAGS"]), c.conf.Args...))
 	return all.on("race")
+}
+
+// noPackage reports whether p is a directory that nobody has named, and that has no files to build.
+func (m *goAsked) noPackage(p goPackage) bool {
+	return p.Error != nil && (strings.HasPrefix(p.Error.Err, "no Go files") || strings.HasPrefix(p.Error.Err, "build constraints exclude all")) &&
+		!slices.ContainsFunc(p.Match, func(pattern string) bool { return !slices.Contains(m.perhaps, pattern) })
 }
 
 // empty has an error for each directory that was named and has no package, in it or below: for these `go test` fails.

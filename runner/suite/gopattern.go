@@ -33,25 +33,22 @@ func goPatterns(root, p string, alone bool) ([]string, error) {
 }
 
 func isModule(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, "go.mod"))
-	return err == nil
+	info, err := os.Stat(filepath.Join(dir, "go.mod"))
+	return err == nil && !info.IsDir()
 }
 
-// patternsWithin a hidden directory of that name find what ./... does in there.
-func patternsWithin(dir, name string) (patterns []string) {
+// patternsWithin a hidden directory of that name find what ./... does in there, and perhaps directories without a package.
+func patternsWithin(dir, name string) []string {
+	patterns := []string{name}
 	entries, _ := os.ReadDir(dir) // Go says why not
-	own := false
 	for _, e := range entries {
 		switch {
-		case hidden(e.Name()) || e.Name() == "vendor":
-		case !e.IsDir():
-			own = own || path.Ext(e.Name()) == ".go"
-		case !isModule(filepath.Join(dir, e.Name())):
+		case !e.IsDir() || hidden(e.Name()) || isModule(filepath.Join(dir, e.Name())):
+		case e.Name() == "vendor":
+			patterns = append(patterns, name+"/vendor")
+		default:
 			patterns = append(patterns, name+"/"+e.Name()+"/...")
 		}
-	}
-	if own || len(patterns) == 0 {
-		return slices.Insert(patterns, 0, name)
 	}
 	return patterns
 }
