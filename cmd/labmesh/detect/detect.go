@@ -177,12 +177,12 @@ func testFiles(dir string, most int) iter.Seq[string] {
 			seen[resolved] = true
 			list, _ := os.ReadDir(resolved) // what cannot be read is not looked at
 			for _, d := range list {
-				file, name := filepath.Join(dirs[0], d.Name()), d.Name()
+				file := filepath.Join(dirs[0], d.Name())
 				if looked++; looked > most {
 					return
 				}
 				if d.IsDir() || d.Type() == fs.ModeSymlink && isDir(file) {
-					if !strings.HasPrefix(name, ".") && !slices.Contains([]string{"node_modules", "testdata", "__pycache__"}, name) && !isEnvironment(file) {
+					if !holdsNoTests(file) {
 						dirs = append(dirs, file)
 					}
 				} else if !yield(file) {
@@ -191,6 +191,12 @@ func testFiles(dir string, most int) iter.Seq[string] {
 			}
 		}
 	}
+}
+
+// holdsNoTests reports whether a directory is not worth a look for tests of the project.
+func holdsNoTests(dir string) bool {
+	name := filepath.Base(dir)
+	return strings.HasPrefix(name, ".") || slices.Contains([]string{"node_modules", "testdata", "__pycache__"}, name) || isEnvironment(dir)
 }
 
 // isEnvironment reports whether a directory is a virtual environment, or one of conda: its tests are those of others.

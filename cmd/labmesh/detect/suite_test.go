@@ -521,6 +521,18 @@ func TestOutsideGitWhatTestsNameIsSent(t *testing.T) {
 	}
 }
 
+func TestWhatIsLinkedAmongTheTestsGoesAlong(t *testing.T) {
+	for target, want := range map[string]string{"../../shared": "shared", "../../shared/test_b.py": "shared/test_b.py", "../test_a.py": "", "../..": "", "..": "", "../../../up": "", "../../.env": "", "gone": ""} {
+		root := tree(t, map[string]string{"up": "", "p/tests/test_a.py": pytestFile, "p/tests/unit/data": "", "p/shared/test_b.py": pytestFile, "p/.env": ""})
+		t.Chdir(filepath.Join(root, "p"))
+		must.Do(t, os.Symlink(target, "tests/unit/link"))
+		p := must.Get(Find(Ask{Words: []string{"tests"}}))(t)
+		if TakeNamed(&p, p.Uses().Paths); strings.Join(p.Beside, " ") != want {
+			t.Errorf("a link to %s: %q, want %q", target, p.Beside, want)
+		}
+	}
+}
+
 func TestOutsideGitACommandHasItsProjectOrWhatItsTestsImport(t *testing.T) {
 	for _, c := range []struct {
 		project string

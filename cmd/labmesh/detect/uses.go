@@ -97,6 +97,9 @@ func (p *Suite) Uses() Uses {
 		}
 	}
 	r.Paths = append(r.Paths, slices.DeleteFunc(loose.Paths, func(use Use) bool { return r.seen[use.Name] })...)
+	if p.Framework == suiterun.Pytest || p.Framework == suiterun.Unittest {
+		r.Paths = append(r.Paths, slices.DeleteFunc(linkedFrom(p.Root, p.Paths), func(use Use) bool { return r.seen[use.Name] })...)
+	}
 	return r.Uses
 }
 
