@@ -101,7 +101,7 @@ short: # its tests of real processes mostly wait: four at a time
 
 test-all: export LABMESH_TEST_TORCH = 1
 test-all: VETFLAGS = -race # looks at what the tests compile anyway
-test-all: needs fmt vet test-python race sim chaos test-browser ## all tests whole: under the race detector, with PyTorch, 2,000 meshes in virtual time, broken machines and lines, in a browser
+test-all: needs fmt vet test-python race serial sim chaos test-browser ## all tests whole: under the race detector, with PyTorch, 2,000 meshes in virtual time, broken machines and lines, in a browser
 
 test-gpu: build ## what only a machine with an NVIDIA GPU can show, with figures; says why where it skips
 	scripts/test-gpu $(BIN)
@@ -127,11 +127,11 @@ test-python: ## the tests of the Python package (clients/python)
 	@scripts/test-python
 
 race: export GORACE ?= atexit_sleep_ms=0# tests start their own program as a child hundreds of times, and each would wait a second
-race: serial ## every package whole, under the race detector where goroutines may meet
+race: ## go test -race on every package in which goroutines may meet
 	scripts/gotest -race -count=1 -vet=off -ldflags='-s -w' -p $(TEST_PARALLEL) -timeout $(TEST_TIMEOUT) $(LONGEST) \
 		$$($(GO) list ./... | sed 's|^github.com/labmesh/labmesh/*|./|' | grep -vxF $(SERIAL:%=-e %))
 
-serial:
+serial: ## the other packages, whole
 	scripts/gotest $(TESTFLAGS) -p $(TEST_PARALLEL) -timeout $(TEST_TIMEOUT) $(SERIAL)
 
 sim: ## SEEDS (2000) meshes in virtual time through random work and faults (docs/reliability.md)
