@@ -6,6 +6,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/labmesh/labmesh/cmd/labmesh/detect"
 	suiterun "github.com/labmesh/labmesh/suite/run"
@@ -23,7 +24,7 @@ func (r *testRun) noteDifferences(built, sources []string, uses detect.Uses) {
 	for _, v := range read[:min(len(read), missingShown)] {
 		a.note("labmesh: %s reads a variable: %s", printable(v.File), bringVariable(v.Name))
 	}
-	r.noteLeftOut(uses.Paths, built, sources)
+	r.noteLeftOut(uses.Paths, uses.Linked, built, sources)
 	r.noteRewritten()
 	if at := slices.IndexFunc(built, func(name string) bool { return path.Ext(name) == ".so" }); at >= 0 {
 		a.note("labmesh: %s and the like go along as they were compiled here: a worker with another Python or processor cannot import them", printable(built[at]))
@@ -59,7 +60,7 @@ func (r *testRun) noteNamed(named []detect.Use) {
 }
 
 // noteLeftOut names files that stay here, and that the tests or their framework would read.
-func (r *testRun) noteLeftOut(named []detect.Use, built, sources []string) {
+func (r *testRun) noteLeftOut(named, linked []detect.Use, built, sources []string) {
 	left, ship := r.p.Without(r.f.ship.leftOut), &r.f.ship
 	var said []string
 	say := func(why, name string) {
@@ -103,6 +104,12 @@ func (r *testRun) noteLeftOut(named []detect.Use, built, sources []string) {
 	}
 	for _, use := range missed[:min(len(missed), leftShown)] {
 		say(printable(use.File)+" looks for files", use.Name)
+	}
+	linked = slices.DeleteFunc(left.Missed(linked), func(link detect.Use) bool { // the test that names a path through it knows better
+		return slices.ContainsFunc(named, func(use detect.Use) bool { return strings.HasPrefix(use.Name+"/", link.File+"/") })
+	})
+	for _, link := range linked[:min(len(linked), leftShown)] {
+		say(printable(link.File)+" is a link among the tests", link.Name)
 	}
 }
 

@@ -92,6 +92,20 @@ func TestWhatALinkOrThePathOfPythonLeadsToIsNamedBeforeTestsRun(t *testing.T) {
 	}
 }
 
+func TestTestsBehindALinkAreNamedWhereTheyStayHere(t *testing.T) {
+	t.Parallel()
+	root := tree(t, map[string]string{"tests/test_a.py": "", "made/test_b.py": "", "build/commands.json": ""})
+	for link, target := range map[string]string{"tests/more": "../made", "commands.json": "build/commands.json"} {
+		must.Do(t, os.Symlink(target, filepath.Join(root, link)))
+	}
+	r, notes := runOf(root, suiterun.Pytest, nil, "made/", "build/")
+	r.p.Paths = []string{"tests", "commands.json"}
+	r.noteDifferences(nil, nil, r.p.Uses())
+	if got := notes.String(); got != "labmesh: tests/more is a link among the tests: made is here and was not sent: --include made\n" {
+		t.Error(got)
+	}
+}
+
 func TestOnlyWhatTheChosenTestsMayRunAsksGit(t *testing.T) {
 	t.Parallel()
 	root := tree(t, map[string]string{"test_a.py": "", "test_b.py": `subprocess.run(["sh", "lint.sh"])`, "lint.sh": "git ls-files", "setup.py": `run("git describe")`})

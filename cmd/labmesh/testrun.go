@@ -53,7 +53,7 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	if len(p.Ship) > 0 {
 		p.Beside = append(p.Beside, f.ship.included(p.Root)...)
 	}
-	named := detect.TakeNamed(&p.Suite, uses.Paths)
+	named := detect.TakeNamed(&p.Suite, slices.Concat(uses.Paths, uses.Linked))
 	var built []string
 	opts := client.BundleOptions{Paths: p.Ship, Beside: p.Beside, Rules: p.Asked, Built: p.Built}
 	plain := opts

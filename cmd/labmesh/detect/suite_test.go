@@ -527,7 +527,7 @@ func TestWhatIsLinkedAmongTheTestsGoesAlong(t *testing.T) {
 		t.Chdir(filepath.Join(root, "p"))
 		must.Do(t, os.Symlink(target, "tests/unit/link"))
 		p := must.Get(Find(Ask{Words: []string{"tests"}}))(t)
-		if TakeNamed(&p, p.Uses().Paths); strings.Join(p.Beside, " ") != want {
+		if TakeNamed(&p, p.Uses().Linked); strings.Join(p.Beside, " ") != want {
 			t.Errorf("a link to %s: %q, want %q", target, p.Beside, want)
 		}
 	}

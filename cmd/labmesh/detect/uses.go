@@ -47,6 +47,7 @@ type Use struct{ Name, File string }
 type Uses struct {
 	Variables []Use
 	Paths     []Use    // that are there, from the root; some may lead out of it
+	Linked    []Use    // what links among tests of Python lead to, within the root
 	Lists     []string // files of tests in Python that list a directory
 	Modules   []string // of Python, that are imported and not of the project
 	Programs  []string // that are looked for on PATH
@@ -98,7 +99,7 @@ func (p *Suite) Uses() Uses {
 	}
 	r.Paths = append(r.Paths, slices.DeleteFunc(loose.Paths, func(use Use) bool { return r.seen[use.Name] })...)
 	if p.Framework == suiterun.Pytest || p.Framework == suiterun.Unittest {
-		r.Paths = append(r.Paths, slices.DeleteFunc(linkedFrom(p.Root, p.Paths), func(use Use) bool { return r.seen[use.Name] })...)
+		r.Linked = linkedFrom(p.Root, p.Paths)
 	}
 	return r.Uses
 }
