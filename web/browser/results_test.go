@@ -99,6 +99,7 @@ func TestAFailedSuiteIsListedOnce(t *testing.T) {
 		t.Error(got)
 	}
 	const legend = `[...document.querySelectorAll(".legend > span")].map((s) => s.innerText.replace(/ \d+$/, "")).sort().join(" ")`
+	p.until(time.Minute, "a legend", legend+` !== ""`) // the timeline comes by itself
 	if got := eval[string](p, legend); !strings.HasPrefix(got, "apples pears ✗") {
 		t.Errorf("the colours stand for %q, want one for each suite", got)
 	}
