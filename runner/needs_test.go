@@ -6,12 +6,18 @@ import (
 	osexec "os/exec"
 	"sync"
 	"testing"
-
-	"github.com/labmesh/labmesh/runner"
 )
 
 // pythonWithPytest is the interpreter that chunks of pytest run in here, or "". To look for it takes as long as a chunk does.
-var pythonWithPytest = sync.OnceValue(func() string { return runner.Powers{}.Python(os.Environ())(context.Background(), true) })
+// The runner is not asked: where it failed to find one, tests would skip.
+var pythonWithPytest = sync.OnceValue(func() string {
+	for _, python := range []string{os.Getenv("LABMESH_PYTHON"), "python3", "/usr/bin/python3"} {
+		if path, err := osexec.LookPath(python); err == nil && osexec.CommandContext(context.Background(), path, "-c", "import pytest").Run() == nil {
+			return path
+		}
+	}
+	return ""
+})
 
 func needPytest(t *testing.T) {
 	t.Helper()
