@@ -126,7 +126,7 @@ pictures: ## the pictures of the manual, from a mesh that works, in docs/picture
 test-python: ## the tests of the Python package (clients/python)
 	@scripts/test-python
 
-race: export GORACE ?= atexit_sleep_ms=0# tests start their own program as a child hundreds of times, and each would wait a second
+race: export GORACE ?= atexit_sleep_ms=0# tests start their own program as children, and each would wait a second
 race: ## go test -race on every package in which goroutines may meet
 	scripts/gotest -race -count=1 -vet=off -ldflags='-s -w' -p $(TEST_PARALLEL) -timeout $(TEST_TIMEOUT) $(LONGEST) \
 		$$($(GO) list ./... | sed 's|^github.com/labmesh/labmesh/*|./|' | grep -vxF $(SERIAL:%=-e %))
