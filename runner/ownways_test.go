@@ -118,11 +118,12 @@ def test_c(): assert 0
 func TestAConftestSeesWhetherAPathWasTyped(t *testing.T) {
 	t.Parallel()
 	needPytest(t)
-	for _, c := range []struct{ path, testpaths, noPath, want string }{
-		{"t", "t", "", "pytest ['t', '-s'] ['t', '-s'] ['t'] 1"},
-		{"t", "t", "1", "pytest ['-s'] ['-s'] [] 3"},
-		{".", "", "", "pytest ['-s'] ['.', '-s'] ['.'] 1"},
-		{".", "", "1", "pytest ['-s'] ['-s'] [] 2"},
+	for _, c := range []struct{ path, testpaths, noPath, dir, want string }{
+		{"t", "t", "", "", "pytest ['t', '-s'] ['t', '-s'] ['t'] 1"},
+		{"t", "t", "1", "", "pytest ['-s'] ['-s'] [] 3"},
+		{"t", "t", "1", "t", "pytest ['-s'] ['-s'] [] 2"},
+		{".", "", "", "", "pytest ['-s'] ['.', '-s'] ['.'] 1"},
+		{".", "", "1", "", "pytest ['-s'] ['-s'] [] 2"},
 	} {
 		b := newBed(t)
 		a := b.attempt(t, map[string]string{"pytest.ini": "[pytest]\ntestpaths = " + c.testpaths, "t/test_a.py": "def test_a(request): raise KeyError(request.config.seen)\n", "conftest.py": `
@@ -131,7 +132,7 @@ def pytest_configure(config):
     seen = os.path.basename(os.environ["_"]), sys.argv[1:], list(config.invocation_params.args), config.option.file_or_dir, config.args_source.value
     config.seen = " ".join(map(str, seen))
 `}, suite.Config{Framework: suite.Pytest, Paths: ids(c.path), Args: ids("-s"), Share: &suite.Share{Parts: 1}})
-		a.Task.Spec.Env = map[string]string{"MESH_TEST_NO_PATH": c.noPath}
+		a.Task.Spec.Env = map[string]string{"MESH_TEST_NO_PATH": c.noPath, "MESH_TEST_DIR": c.dir}
 		got := b.run(t, a)
 		got.want(t, "t/test_a.py::test_a", labmesh.TestFailed, `KeyError: "`+c.want+`"`)
 	}

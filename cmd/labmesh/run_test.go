@@ -137,7 +137,7 @@ func TestTestWithoutSuchAFile(t *testing.T) {
 	t.Parallel()
 	n := newFakeNode(t)
 	n.labmesh(t, "test", "no/such/test.py").want(t, 2, "", "there is no test file no/such/test.py")
-	n.labmesh(t, "test", "--", "-x").want(t, 2, "", "before --")
+	n.labmesh(t, "test", "--", "run_test.go", "-x").want(t, 2, "", "before --")
 	for flag, example := range map[string]string{"-race": "./... -- -race", "-count=1": "./... -- -race", "-x": ". -- -x", "--tb=short": ". -- --tb"} {
 		n.labmesh(t, "test", ".", flag).want(t, 2, "", "flags of the framework follow --, as in labmesh test "+example+"\n")
 	}

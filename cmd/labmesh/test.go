@@ -70,7 +70,7 @@ PATH is a file, a directory, or one test as in tests/test_a.py::test_b. ARGS aft
 go to the framework. A PATH that is a program and no test of these kinds is run as
 one task, whose exit code is the verdict; the workers must see it at the same path.
 Without a PATH it runs what pytest does without one, where this directory configures pytest;
-else all below the top of a Python project or a Go module.
+else, within a Python project or a Go module, all below this directory.
 
 Exit code: 0 all passed, also on a later try (flaky) or in quarantine; 1 some failed
 or could not be collected; 2 no tests, or bad usage; 3 no node; 130 interrupted.`,

@@ -45,7 +45,7 @@ func (f *testFlags) defaultPaths(a *app, rest []string) (paths, args []string, e
 	if packages, others := f.packagesAmong(rest); len(paths) == 0 && !misplaced && len(packages) > 0 {
 		return packages, others, nil
 	}
-	if named, _ := pathsAmong(rest); len(paths)+len(named) == 0 && !misplaced && detect.IsProject(".") {
+	if named, _ := pathsAmong(rest); len(paths)+len(named) == 0 && !misplaced && detect.InProject() {
 		f.standIn(a, "no path was given, so all tests below this directory run", all)
 		return []string{"."}, rest, nil
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/labmesh/labmesh/cmd/labmesh/detect"
 	"github.com/labmesh/labmesh/internal/must"
 )
 
@@ -173,6 +174,52 @@ func TestPathsThatStandInMayGiveWay(t *testing.T) {
 	t.Chdir(t.TempDir())
 	if _, _, err := new(testFlags).defaultPaths(&app{lookup: noEnv}, []string{"--pyargs", "numpy"}); exitCode(err) != exitUsage || !strings.Contains(err.Error(), "an empty pytest.ini") {
 		t.Errorf("a directory that is no project is to stay here: %v", err)
+	}
+}
+
+func TestWithoutAPathAllBelowADirectoryOfAProjectRuns(t *testing.T) {
+	for _, c := range []struct {
+		file, text, home string
+		runs             bool
+	}{
+		{"p/go.mod", "module a", "", true},
+		{"p/setup.py", "", "", true},
+		{"p/tox.ini", "[pytest]\ntestpaths = other", "", true}, // those count in their own directory alone
+		{"p/tox.ini", "[tox]", "", false},
+		{"p/setup.cfg", "", "p", false},
+		{"setup.cfg", "", "p/a/b", false},
+	} {
+		root := tree(t, map[string]string{c.file: c.text, "p/a/b/test_a.py": "", "p/other/test_b.py": ""})
+		t.Setenv("HOME", filepath.Join(root, c.home))
+		t.Chdir(filepath.Join(root, "p/a/b"))
+		got, _, err := new(testFlags).defaultPaths(&app{err: new(strings.Builder), lookup: noEnv}, nil)
+		if slices.Equal(got, []string{"."}) != c.runs || (exitCode(err) == exitUsage) == c.runs {
+			t.Errorf("%+v: %q, %v", c, got, err)
+		}
+	}
+}
+
+func TestWhatOptionsOfPytestNameIsNeeded(t *testing.T) {
+	for _, c := range []struct{ addopts, args, want string }{
+		{"@conf/args.txt --cov-config conf/cov.ini", "", "conf/args.txt conf/cov.ini"},
+		{"--cov-config=conf/cov.ini", "-o addopts=@conf/args.txt", "conf/args.txt"},
+		{"-p ns.plugin -p no:cacheprovider", "-pns.more", "ns/plugin.py ns/more"},
+		{"-o 'pythonpath=. lib ..'", "", "lib"},
+		{"@conf/missing.txt --ignore lib", "", ""},
+	} {
+		t.Chdir(tree(t, map[string]string{
+			"pytest.ini": "[pytest]\naddopts = " + c.addopts, "t/test_a.py": "",
+			"conf/args.txt": "", "conf/cov.ini": "", "ns/plugin.py": "", "ns/more/__init__.py": "", "lib/a.py": "",
+		}))
+		p := must.Get(new(testFlags).plan([]string{"t"}, strings.Fields(c.args)))(t)
+		p.readSettings()
+		var got []string
+		for _, use := range detect.TakeNamed(&p.Suite, p.namedByOptions()) {
+			got = append(got, use.Name)
+		}
+		if strings.Join(got, " ") != c.want {
+			t.Errorf("%+v: %q", c, got)
+		}
 	}
 }
 

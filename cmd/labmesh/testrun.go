@@ -50,6 +50,7 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	asking.Go(func() { project = p.Project(ctx) }) // it starts an interpreter
 	asking.Go(func() { commit = withRepository(gitLabels(p.Root), p.Root) })
 	uses := p.Uses()
+	uses.Paths = append(uses.Paths, p.namedByOptions()...)
 	if len(p.Ship) > 0 {
 		p.Beside = append(p.Beside, f.ship.included(p.Root)...)
 	}

@@ -17,6 +17,8 @@ type Settings struct {
 	JUnit       string // the file for its report, if that is below where it is started
 	Covers      bool   // pytest-cov measures
 	Spreads     bool   // it has -n for pytest-xdist
+
+	Added []string // its addopts
 }
 
 // Of each option the last counts.
@@ -38,15 +40,17 @@ func (p *Suite) Settings(file string, overrides []string) (s Settings) {
 		file = filepath.Join(p.Root, file)
 	}
 	conf := readConfig(file)
-	addopts, warnings := strings.Join(conf.words("addopts"), " "), cmp.Or(conf.words("max_warnings")...)
+	s.Added = conf.words("addopts")
+	warnings := cmp.Or(conf.words("max_warnings")...)
 	for _, one := range overrides {
 		switch name, value, _ := strings.Cut(one, "="); name {
 		case "addopts":
-			addopts = value
+			s.Added = wordsOf(value)
 		case "max_warnings":
 			warnings = value
 		}
 	}
+	addopts := strings.Join(s.Added, " ")
 	if stop := group(stopOption, addopts); strings.HasPrefix(stop, "--maxfail") {
 		s.MaxFail, _ = strconv.Atoi(stop[strings.IndexAny(stop, "0123456789"):]) // more than fit mean any number
 	} else if strings.HasSuffix(stop, "-skip") { // it goes on after the first failure

@@ -26,9 +26,18 @@ const inFind = `(?:packages\.find\].*\n(?:(?:[^\[\n].*)?\n)*?\s*|\bfind\.|\bfind
 // projectFiles say how a project is installed.
 var projectFiles = []string{"pyproject.toml", "setup.cfg", "setup.py"}
 
-// IsProject reports whether a directory is the top of a Python project or of a Go module.
-func IsProject(dir string) bool {
-	return slices.ContainsFunc(append([]string{"go.mod"}, projectFiles...), func(name string) bool { return isFile(filepath.Join(dir, name)) })
+// InProject reports whether this directory is in a Go module or a Python project. What lies in a home directory makes none of those below it.
+func InProject() bool {
+	here, _ := os.Getwd() // without it nothing above is looked at
+	for dir := here; ; dir = filepath.Dir(dir) {
+		has := func(name string) bool { return isFile(filepath.Join(dir, name)) }
+		if has("go.mod") || slices.ContainsFunc(projectFiles, has) || dir != here && SetsUpPytest(dir) {
+			return true
+		}
+		if above := filepath.Dir(dir); above == dir || isHome(dir) || isHome(above) {
+			return false
+		}
+	}
 }
 
 // sourceSigns are how projects name the directories that hold their packages.

@@ -3,6 +3,7 @@ package detect
 import (
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"syscall"
@@ -471,7 +472,8 @@ func TestSettingsAreThoseThatPytestTakes(t *testing.T) {
 		{"a", "tox.ini", "", Settings{MaxFail: 1}},
 		{".", "tox.ini", "addopts= max_warnings=7", Settings{MaxWarnings: "7"}},
 	} {
-		if got := (&Suite{Root: root, Paths: strings.Fields(c.paths)}).Settings(c.file, strings.Fields(c.override)); got != c.want {
+		got := (&Suite{Root: root, Paths: strings.Fields(c.paths)}).Settings(c.file, strings.Fields(c.override))
+		if got.Added = nil; !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%+v: %+v", c, got)
 		}
 	}

@@ -59,7 +59,8 @@ class Typed:
         elif hasattr(config, "ArgsSource"):  # from pytest 7.2 on, which has a typing error in a name
             sources = config.ArgsSource
             directory = getattr(sources, "INVOCATION_DIR", None) or sources.INCOVATION_DIR
-            config.args_source = directory if self.all and not config.getini("testpaths") else sources.TESTPATHS
+            configured = config.getini("testpaths") and config.rootpath == config.invocation_params.dir
+            config.args_source = directory if self.all and not configured else sources.TESTPATHS
 
     def as_part(self, config: "Config") -> None:
         """Is called after some of the tests have run. What is checked at the end of a whole run alone would fail for want of the others."""
