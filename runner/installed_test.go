@@ -90,7 +90,7 @@ func TestLateSourcesHideNoModule(t *testing.T) {
 func TestCoverageLacksTheScriptsThatWereMadeForTheProject(t *testing.T) {
 	t.Parallel()
 	needPlugin(t, "pytest_cov")
-	tree := map[string]string{"test_a.py": "import subprocess\ndef test_a(): subprocess.check_call('tool')\n", "cli.py": "def main(): pass\n", ".coveragerc": "[run]\nomit = /usr/*, /etc/*\n"}
+	tree := map[string]string{"test_a.py": "import subprocess\ndef test_a(): subprocess.check_call('tool')\n", "cli.py": "def main(): pass\n", ".coveragerc": "[run]\npatch = subprocess\nomit = /usr/*, /etc/*\n"}
 	b := newBed(t)
 	a := b.attempt(t, tree, suite.Config{Framework: suite.Pytest, Args: ids("--cov"), Cases: ids("test_a.py::test_a")})
 	a.Task.Spec.Env = map[string]string{"MESH_TEST_INSTALLED": `{"distributions": [{"name": "tool", "version": "1", "metadata": "", "entry_points": "[console_scripts]\ntool = cli:main\n"}]}`}
