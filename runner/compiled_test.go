@@ -43,7 +43,8 @@ func TestModulesAreCompiledOnceForASuite(t *testing.T) {
 			const right, wrong = "N = 1\ndef check(n): assert n == 2\n", "N = 2\ndef check(n): assert n == 2\n"
 			first := run("s", right, labmesh.TestPassed)
 			lib, deep := compiled(first, "lib.py.0.pyc"), compiled(first, "pkg/deep.py.0.pyc")
-			if lib == nil || deep == nil {
+			ours := compiled(first, ".labmesh/labmesh_exit.py.0.pyc")
+			if lib == nil || deep == nil || ours == nil {
 				t.Fatal("the first chunk kept nothing")
 			}
 			other := run("other", right, labmesh.TestPassed)
@@ -51,7 +52,7 @@ func TestModulesAreCompiledOnceForASuite(t *testing.T) {
 				t.Error("another suite got the modules")
 			}
 			second := run("s", wrong, labmesh.TestFailed) // of the same size and age
-			if got := compiled(second, "pkg/deep.py.0.pyc"); got == nil || !os.SameFile(deep, got) {
+			if got := compiled(second, "pkg/deep.py.0.pyc"); got == nil || !os.SameFile(deep, got) || !os.SameFile(ours, compiled(second, ".labmesh/labmesh_exit.py.0.pyc")) {
 				t.Error("the second chunk compiled again what the first had")
 			}
 			if got := compiled(second, "lib.py.0.pyc"); got == nil || os.SameFile(lib, got) {

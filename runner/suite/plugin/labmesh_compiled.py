@@ -10,7 +10,7 @@ import warnings
 import zlib
 from collections.abc import Callable
 from importlib import util
-from importlib.machinery import SourceFileLoader
+from importlib.machinery import FileFinder, SourceFileLoader
 from types import CodeType, SimpleNamespace
 
 from labmesh_events import here, unseen
@@ -23,6 +23,7 @@ _own = SimpleNamespace(open=io.open, mkdir=os.mkdir, replace=os.replace, access=
                        cache_of=util.cache_from_source, hash=getattr(util, "source_hash", None))  # from Python 3.7 on
 
 ROOT = os.path.join(here, "")
+OURS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "")
 INSTALLED = tuple(os.path.join(prefix, "lib") for prefix in (sys.prefix, sys.base_prefix, site.USER_BASE, "/usr/local") if prefix)
 
 
@@ -57,7 +58,7 @@ class Compiled:
         filters = getattr(warnings, "_get_filters", lambda: warnings.filters)()  # from Python 3.14 on each context may have its own
         if any(rule[0] == "error" for rule in filters):  # then the filters decide whether a module compiles
             kind += ".%x" % zlib.crc32(ascii(filters).encode())
-        name = path[len(ROOT):] if path.startswith(ROOT) else ".installed" + path
+        name = path[len(ROOT):] if path.startswith(ROOT) else ".labmesh/" + path[len(OURS):] if path.startswith(OURS) else ".installed" + path
         return "%s/%s.%d%s.pyc" % (self._directory, name.replace("../", "__/"), sys.flags.optimize, kind)
 
 
@@ -117,6 +118,19 @@ def keep_compiled(directory: str) -> None:
 
     if _own.hash:
         SourceFileLoader.get_code = get_code  # type: ignore[assignment, method-assign]
+
+
+def keep_ours() -> None:
+    """Keeps the modules beside this one. To compile them is a third of what labmesh adds to the start of an interpreter."""
+    kept = Compiled(OURS + "compiled")  # as the plan has it, which is not read yet
+
+    class Loader(SourceFileLoader):
+        def get_code(self, fullname: str) -> CodeType:
+            source = read(self.path)
+            return kept.code(self.path, source, lambda: compile(source, self.path, "exec", dont_inherit=True))
+
+    if _own.hash:
+        sys.path_importer_cache[OURS[:-1]] = FileFinder(OURS[:-1], (Loader, [".py"]))
 
 
 def keep_rewritten(directory: str) -> None:

@@ -24,6 +24,10 @@ if TYPE_CHECKING:
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
+if __name__ == "__main__":  # children that are spawned import this file too
+    from labmesh_compiled import keep_compiled, keep_ours, keep_rewritten
+
+    keep_ours()
 from labmesh_capture import CAPTURE_MAX, bound_capture, name_capture
 from labmesh_exit import leave, note_threads
 from labmesh_names import Names, only, places_of
@@ -656,7 +660,6 @@ def main():
     import labmesh_needs as needs
     from labmesh_chance import Chance
     from labmesh_claims import Claims
-    from labmesh_compiled import keep_compiled, keep_rewritten
     from labmesh_fixtures import Fixtures
     from labmesh_installed import install
     from labmesh_limits import limit_open_files
@@ -723,5 +726,5 @@ def main():
     leave(events, code, part)
 
 
-if __name__ == "__main__":  # children that are spawned import this file too
+if __name__ == "__main__":
     main()

@@ -7,11 +7,13 @@ import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
+from labmesh_compiled import keep_compiled, keep_ours
+
+keep_ours()
 import labmesh_events as helpers
 import labmesh_machine as machine
 import labmesh_modules  # noqa: F401  # it notes the path before that changes
 from labmesh_claims import Claims
-from labmesh_compiled import keep_compiled
 from labmesh_exit import leave, note_threads
 from labmesh_installed import install
 from labmesh_limits import limit_open_files
