@@ -1,6 +1,7 @@
 package runner_test
 
 import (
+	"fmt"
 	"maps"
 	"strconv"
 	"strings"
@@ -132,6 +133,33 @@ func TestParallelTestsStayTogetherForTheRaceDetector(t *testing.T) {
 		if len(got) != 3 || got[0].Races || got[1].Races != want || !got[1].Quick {
 			t.Errorf("%s: %+v", flag, got)
 		}
+	}
+}
+
+func TestAPackageOfWhichManyTestsWaitLooksSlow(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	tree, want := map[string]string{"go.mod": "module m\n"}, map[string]bool{}
+	for i, c := range []struct {
+		tests int
+		body  string
+		slow  bool
+	}{
+		{10, "time.Sleep(1)", true}, {10, "for range 100_000 {}", true}, {9, "time.Sleep(1)", false},
+		{10, "_ = time.Second", false}, {10, "t.Parallel(); time.Sleep(1)", false},
+	} {
+		text := "package a\nimport (\"testing\"; \"time\")\nvar _ time.Time\n"
+		for n := range c.tests {
+			text += fmt.Sprintf("func TestA%d(t *testing.T) { %s }\n", n, c.body)
+		}
+		tree[fmt.Sprintf("p%d/a_test.go", i)], want[fmt.Sprint("./p", i)] = text, c.slow
+	}
+	got := map[string]bool{}
+	for _, c := range runChunk(t, tree, suite.Config{Framework: suite.Go, Collect: true}).collected {
+		got[c.File] = c.Slow
+	}
+	if !maps.Equal(got, want) {
+		t.Errorf("%v, want %v", got, want)
 	}
 }
 

@@ -36,9 +36,9 @@ type chunk struct {
 }
 
 type collected struct {
-	ID, File, Name, Parameters, Error, Skipped      string
-	Tie                                             int
-	Marked, Excused, Chained, Races, Quick, Checked bool
+	ID, File, Name, Parameters, Error, Skipped            string
+	Tie                                                   int
+	Marked, Excused, Chained, Races, Quick, Slow, Checked bool
 }
 
 // idOf is the id of a recorded case of pytest.

@@ -53,6 +53,8 @@ type Signs struct {
 	Single bool `json:"-"`
 	// Quick says that nothing in the text of its file suggests a long run. Such a file is parted only by its own times.
 	Quick bool `json:"-"`
+	// Slow says that much in it does. Such a file is parted before any time is known, also beside others.
+	Slow bool `json:"-"`
 	// Checked says that its file has a check at its end, which is made only where all cases have passed.
 	Checked bool `json:"-"`
 }

@@ -16,6 +16,7 @@ const (
 	overheadUsual = 0.4 // to place a chunk and start an interpreter that loads pytest
 	caseUsual     = 1.0
 	caseQuick     = 0.05 // of a case, where each file has a start of its own: that is what takes the time there
+	caseSlow      = 0.25 // of a case of such a file that looks slow, until many of them have run
 )
 
 // Queue is a suite that is being run. It is for one goroutine.

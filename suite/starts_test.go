@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/labmesh/labmesh/internal/must"
 	"github.com/labmesh/labmesh/suite"
 )
 
@@ -73,6 +74,40 @@ func TestFilesWithAStartOfTheirOwnAreShared(t *testing.T) {
 	}
 }
 
+// TestAPackageThatLooksSlowIsSplitInItsFirstRun, also among others: once it has begun it cannot be. A wrong look costs little.
+func TestAPackageThatLooksSlowIsSplitInItsFirstRun(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		slots      int
+		each, late float64 // seconds of a test of it, and of one in its last quarter
+		most       float64 // times what the suite takes without the sign
+	}{{2, 1, 1, 0.6}, {2, 0.2, 3, 0.65}, {2, 0.1, 0.1, 0.95}, {2, 0.001, 0.001, 1.3}, {6, 1, 1, 0.3}, {6, 0.001, 0.001, 1.6}} {
+		took := map[bool]float64{}
+		for _, slow := range []bool{false, true} {
+			truths := map[string]truth{}
+			var list []suite.Case
+			for i := range 270 {
+				one, seconds := suite.Case{File: fmt.Sprint("./p", i/10), Name: fmt.Sprint("Test", i)}, 0.01
+				if i >= 70 {
+					one.File, one.Slow, seconds = "./slow", slow, c.each*float64(i%3)
+				}
+				if i >= 220 {
+					seconds = c.late * float64(i%3)
+				}
+				one.ID = one.File + "::" + one.Name
+				list, truths[one.ID] = append(list, one), truth{seconds: seconds}
+			}
+			m := &model{q: suite.New(list, suite.Options{Overhead: 0.5, Start: 1}), cases: truths, workers: machines(0.15, 1), latency: 0.01, start: func(string) float64 { return 1 }}
+			m.workers[0].Slots = c.slots
+			must.Do(t, m.run())
+			took[slow] = m.now
+		}
+		if took[true] > c.most*took[false] {
+			t.Errorf("%+v: %.1f s, and %.1f s without the sign", c, took[true], took[false])
+		}
+	}
+}
+
 // TestNoInterpreterIsStartedForCrumbs: neither for what two slots would pass over, each for a long test, nor for quick tests behind one.
 func TestNoInterpreterIsStartedForCrumbs(t *testing.T) {
 	t.Parallel()
@@ -100,10 +135,12 @@ func TestWhichPackagesAreSplit(t *testing.T) {
 	for c, chunks := range map[suite.Case]int{
 		{}: 2, {Signs: suite.Signs{Leaves: true}}: 1, {Signs: suite.Signs{Leaves: true}, Seconds: 5}: 2, {Signs: suite.Signs{Quick: true}}: 1, {Signs: suite.Signs{Quick: true}, Seconds: 5}: 2,
 		{Signs: suite.Signs{Races: true}, Seconds: 5}: 1, {Signs: suite.Signs{Single: true}, Seconds: 5}: 1,
+		{Signs: suite.Signs{Slow: true, Leaves: true}}: 2, {Signs: suite.Signs{Slow: true, Single: true}}: 1,
 	} {
 		list := casesOf("a", "b", "c", "d", "e", "f")
 		for i := range list {
-			list[i].Seconds, list[i].Leaves, list[i].Quick, list[i].Races, list[i].Single = c.Seconds, c.Leaves && i == 0, c.Quick, c.Races, c.Single
+			list[i].Seconds, list[i].Signs = c.Seconds, c.Signs
+			list[i].Leaves = c.Leaves && i == 0
 		}
 		q := suite.New(list, suite.Options{Start: 1})
 		q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 2, Speed: 1}})

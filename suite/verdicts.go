@@ -56,7 +56,11 @@ func (it *item) estimate(times *estimate.Times) estimate.Estimate {
 	case it.Case.Seconds > 0:
 		return estimate.Estimate{Seconds: it.Case.Seconds + max(it.file.over(), times.Lag.Over()), From: estimate.Own}
 	case len(it.Runs) == 0:
-		return it.file.ofNew(times.OfGroup(it.Case.File))
+		e := it.file.ofNew(times.OfGroup(it.Case.File))
+		if it.Case.Slow && (e.From != estimate.Alike || e.Runs < runsTell) {
+			e.Seconds = max(e.Seconds, caseSlow)
+		}
+		return e
 	}
 	return times.Of(it.Case.work())
 }

@@ -42,6 +42,7 @@ type collected struct {
 	Joins   string `json:"joins,omitempty"`   // the first of several files whose tests do
 	Races   bool   `json:"races,omitempty"`   // the race detector is to see the parallel tests of its package side by side
 	Quick   bool   `json:"quick,omitempty"`   // nothing in the tests of its package says that they take long
+	Slow    bool   `json:"slow,omitempty"`    // many of them sleep, start programs or have long loops
 	Checked bool   `json:"checked,omitempty"` // its package looks for leaks when all its tests have passed
 	Single  bool   `json:"single,omitempty"`  // its package is not to be split, as when it uses what a machine has once
 	Tie     int    `json:"tie,omitempty"`     // the same for files that have tests of one xdist_group

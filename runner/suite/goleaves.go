@@ -71,6 +71,7 @@ type goState struct {
 	texts    goTexts
 	skips    bool // one of them skips itself for want of an earlier one
 	parallel int  // of them run beside others
+	slow     int  // of the others surely take time
 	single   bool // they are not to be split, as when they use what a machine has once
 	checked  bool // a TestMain looks for leaks
 	long     bool // they may take long
@@ -78,7 +79,7 @@ type goState struct {
 
 // file takes what the text of a test file says of its package.
 func (s *goState) file(f *ast.File, source []byte) {
-	s.long = s.long || mayTakeLong(f)
+	s.long = s.long || takesLong(f, slowNames)
 	s.checked = s.checked || checksLeaks.Match(source)
 	s.single = s.single || usesMachine(source) || dropsFlags.Match(source)
 }
@@ -138,6 +139,8 @@ func (s *goState) test(fn *ast.FuncDecl, text func(ast.Node) string) {
 	s.single = s.single || outlives(fn, text)
 	if s.tests = append(s.tests, fn.Name.Name); isParallel(fn) {
 		s.parallel++
+	} else if takesLong(fn, surelySlow) {
+		s.slow++
 	}
 	s.uses[fn.Name.Name] = useOf(fn, text)
 	s.leaving[fn.Name.Name] = len(s.uses[fn.Name.Name].leaves) > 0

@@ -14,17 +14,23 @@ var slowNames = map[string][]string{
 	"quick": {"Check", "CheckEqual"}, "rapid": {"Check"},
 }
 
+// surelySlow are those of them that take time whatever their arguments.
+var surelySlow = map[string][]string{"time": {"Sleep"}, "testing": {"Short"}, "exec": {"Command", "CommandContext"}}
+
+// slowTests is how many tests that use these make a package slow.
+const slowTests = 10
+
 // manyRounds of a loop may take a second.
 const manyRounds = 10_000
 
-// mayTakeLong reports whether anything in a test file says so, outside of benchmarks.
-func mayTakeLong(f *ast.File) (long bool) {
-	ast.Inspect(f, func(n ast.Node) bool {
+// takesLong reports whether a test file or a test uses one of some names or has a long loop, outside of benchmarks.
+func takesLong(code ast.Node, names map[string][]string) (long bool) {
+	ast.Inspect(code, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.FuncDecl:
 			return !long && !goNamed(n.Name.Name, "Benchmark")
 		case *ast.SelectorExpr:
-			long = long || slices.Contains(slowNames[variableOf(n.X)], n.Sel.Name)
+			long = long || slices.Contains(names[variableOf(n.X)], n.Sel.Name)
 		case *ast.ForStmt:
 			bound, is := n.Cond.(*ast.BinaryExpr)
 			long = long || is && isMany(bound.Y)

@@ -50,6 +50,7 @@ type collected struct {
 	Joins   string `json:"joins"`
 	Races   bool   `json:"races"`
 	Quick   bool   `json:"quick"`
+	Slow    bool   `json:"slow"`
 	Checked bool   `json:"checked"`
 	Single  bool   `json:"single"`
 	Tie     int    `json:"tie"`
@@ -299,7 +300,7 @@ func readCollected(body io.Reader) (list suite.List, err error) {
 		default:
 			list.Cases = append(list.Cases, suite.Case{
 				ID: c.ID, File: c.File, Name: c.Name, Params: c.Params, Skipped: c.Skipped, Marked: c.Marked, Excused: c.Excused, Tie: c.Tie,
-				Signs: suite.Signs{Steady: c.Steady, Leaves: c.Leaves, Chained: c.Chained, Joins: c.Joins, Races: c.Races, Quick: c.Quick, Checked: c.Checked, Single: c.Single},
+				Signs: suite.Signs{Steady: c.Steady, Leaves: c.Leaves, Chained: c.Chained, Joins: c.Joins, Races: c.Races, Quick: c.Quick, Slow: c.Slow, Checked: c.Checked, Single: c.Single},
 			})
 		}
 	}
