@@ -121,7 +121,7 @@ def keep_compiled(directory: str) -> None:
 
 
 def keep_ours() -> None:
-    """Keeps the modules beside this one. To compile them is a third of what labmesh adds to the start of an interpreter."""
+    """Keeps the modules beside this one. Each interpreter would compile some thousand lines before it begins."""
     kept = Compiled(OURS + "compiled")  # as the plan has it, which is not read yet
 
     class Loader(SourceFileLoader):
