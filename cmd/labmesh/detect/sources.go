@@ -26,7 +26,7 @@ const inFind = `(?:packages\.find\].*\n(?:(?:[^\[\n].*)?\n)*?\s*|\bfind\.|\bfind
 // projectFiles say how a project is installed.
 var projectFiles = []string{"pyproject.toml", "setup.cfg", "setup.py"}
 
-// InProject reports whether this directory is in a Go module or a Python project. What lies in a home directory makes none of those below it.
+// InProject reports whether this directory is in a Go module or a Python project. A home directory is no project of those below it.
 func InProject() bool {
 	here, _ := os.Getwd() // without it nothing above is looked at
 	for dir := here; ; dir = filepath.Dir(dir) {
