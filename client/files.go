@@ -37,6 +37,8 @@ type BundleOptions struct {
 	// Outline, unless it is nil, has the top of a git work tree get a .git with its commits, tags and index, and no content but
 	// the current one of files that are taken. It is called with what came of that; not where a rule takes .git, or leaves it out.
 	Outline func(failed error)
+	// WantsOutline, unless it is nil, says whether Outline counts. It is asked when the files are listed, so there is time to find that out.
+	WantsOutline func() bool
 	// NoIgnore takes also what git ignores and .labmeshignore leaves out.
 	NoIgnore bool
 	// Rules have the last word: patterns as in .gitignore that leave out what they
@@ -77,7 +79,8 @@ func (c *Client) UploadBundle(ctx context.Context, dir string, opts BundleOption
 	u := &upload{c: c, progress: opts.Progress, seen: map[content.Hash]bool{}}
 	m, err := pack.Dir(ctx, dir, pack.Options{
 		Paths: opts.Paths, Beside: opts.Beside, Built: opts.Built, TookBuilt: opts.TookBuilt, NoIgnore: opts.NoIgnore, Rules: opts.Rules, Unused: opts.Unused,
-		Outline: opts.Outline, Refused: opts.Refused, LeftOut: opts.LeftOut, Private: opts.Private, Packed: opts.Packed, Begin: opts.Begin, Limits: content.Bundle(),
+		Outline: opts.Outline, WantsOutline: opts.WantsOutline, Refused: opts.Refused, LeftOut: opts.LeftOut, Private: opts.Private,
+		Packed: opts.Packed, Begin: opts.Begin, Limits: content.Bundle(),
 	}, u.put)
 	if err == nil {
 		err = u.flush(ctx)

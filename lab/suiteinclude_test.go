@@ -2,6 +2,7 @@ package lab_test
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -26,5 +27,30 @@ func TestIncludeTakesAlongWhatIsBesideTheTests(t *testing.T) {
 	const want = " - ./.a.conf ./build/api.js ./node_modules/.bin/jest ./package.json ./t/a.js\n"
 	if !strings.Contains(string(out), want) || strings.Contains(string(out), "nothing here matches") {
 		t.Errorf("it does not say %q:\n%s", want, last(string(out), 3000))
+	}
+}
+
+func TestTheRepositoryGoesAlongWhereATestAsksGit(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip("no git")
+	}
+	n, dir := start(t, lab.Config{Nodes: 1, Slots: 1}).Nodes[0], t.TempDir()
+	must.Do(t, exec.CommandContext(t.Context(), "git", "init", "--quiet", dir).Run())
+	must.Do(t, os.Mkdir(filepath.Join(dir, "t"), 0o700))
+	for _, c := range []struct{ text, bundle, found, said string }{
+		{"true", ".", "none", ""},
+		{"git describe", ".", ".git/HEAD", "so commits and tags go along"},
+		{"git describe", "t", "none", "the repository is above what is sent"},
+	} {
+		must.Do(t, os.WriteFile(filepath.Join(dir, "t", "test_a.sh"), []byte(c.text), 0o600))
+		cmd := n.Command(t.Context(), "test", "t/test_a.sh", "--bundle", c.bundle,
+			"--command", `echo "<testsuite><testcase name='sent'><failure message='found $(ls .git/HEAD || echo none)'/></testcase></testsuite>" > {junit}`)
+		cmd.Dir = dir
+		out, _ := cmd.CombinedOutput() // the failure says what it found
+		got := string(out)
+		if !strings.Contains(got, " - found "+c.found) || !strings.Contains(got, c.said) || strings.Count(got, "asks git") != min(len(c.said), 1) {
+			t.Errorf("%+v:\n%s", c, last(got, 3000))
+		}
 	}
 }

@@ -113,19 +113,18 @@ func (r *testRun) noteLeftOut(named, linked []detect.Use, built, sources []strin
 	}
 }
 
-// outline has the repository go along where a file asks for it, and says so; nil where none does.
-func (r *testRun) outline(file string) func(error) {
-	if file == "" {
-		return nil
+// noteOutline says that the repository goes along for a file that asks for it, or why not.
+func (r *testRun) noteOutline(file string, failed error) {
+	if failed != nil {
+		r.a.note("labmesh: %s asks git, and the repository stays here: %s; --include .git sends it", printable(file), printable(failed.Error()))
+		return
 	}
-	if top := detect.Above(r.p.Root, ".git"); top != "" && top != r.p.Root {
+	r.a.note("labmesh: %s asks git, so commits and tags go along, without older versions of files; --exclude .git keeps them here", printable(file))
+}
+
+// noteGitAbove says where a file asks for a repository that is above what is sent; "" is no file.
+func (r *testRun) noteGitAbove(file string) {
+	if top := detect.Above(r.p.Root, ".git"); file != "" && top != "" && top != r.p.Root {
 		r.a.note("labmesh: %s asks git, and the repository is above what is sent: --bundle %s", printable(file), printable(shellWord(top)))
-	}
-	return func(failed error) {
-		if failed != nil {
-			r.a.note("labmesh: %s asks git, and the repository stays here: %s; --include .git sends it", printable(file), printable(failed.Error()))
-			return
-		}
-		r.a.note("labmesh: %s asks git, so commits and tags go along, without older versions of files; --exclude .git keeps them here", printable(file))
 	}
 }

@@ -49,25 +49,31 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 	var asking sync.WaitGroup
 	asking.Go(func() { project = p.Project(ctx) }) // it starts an interpreter
 	asking.Go(func() { commit = withRepository(gitLabels(p.Root), p.Root) })
-	uses := p.Uses()
-	uses.Paths = append(uses.Paths, p.namedByOptions()...)
+	read := sync.OnceValue(p.uses)
+	var named []detect.Use
 	if len(p.Ship) > 0 {
+		uses := read()
 		p.Beside = append(p.Beside, f.ship.included(p.Root)...)
+		named = detect.TakeNamed(&p.Suite, slices.Concat(uses.Paths, uses.Linked))
 	}
-	named := detect.TakeNamed(&p.Suite, slices.Concat(uses.Paths, uses.Linked))
+	asking.Go(func() { read() }) // while the files are listed
+	asksGit := sync.OnceValue(func() string { return cmp.Or(read().Git, f.ship.needs.asksGit(p.Root)) })
 	var built []string
 	opts := client.BundleOptions{Paths: p.Ship, Beside: p.Beside, Rules: p.Asked, Built: p.Built}
 	plain := opts
-	opts.Outline, opts.TookBuilt = r.outline(cmp.Or(uses.Git, f.ship.needs.asksGit(p.Root))), func(name string) { built = append(built, name) }
+	opts.WantsOutline, opts.Outline = func() bool { return asksGit() != "" }, func(failed error) { r.noteOutline(asksGit(), failed) }
+	opts.TookBuilt = func(name string) { built = append(built, name) }
 	id, stats, err := f.ship.send(ctx, a, c, p.Root, opts)
 	written := f.ship.ages
-	if r.files = id; err == nil && f.resume != "" && opts.Outline != nil {
+	if r.files = id; err == nil && f.resume != "" && opts.WantsOutline() {
 		r.files, _, err = f.ship.send(ctx, newApp(nil, io.Discard, io.Discard, a.lookup), c, p.Root, plain)
 	}
 	asking.Wait()
 	if err != nil {
 		return fmt.Errorf("take %s to the mesh: %w", p.Root, err)
 	}
+	uses := read()
+	r.noteGitAbove(asksGit())
 	p.Ship = f.ship.paths // with what is to be installed
 	if _, told := cfg.Task.Env["PYTHONPATH"]; told {
 		project.Sources, project.Late, project.Built = nil, nil, nil
@@ -102,6 +108,13 @@ func (r *testRun) run(ctx context.Context, cfg suiterun.Config) error {
 		return listVerdict(rep, *p)
 	}
 	return r.conclude(ctx, rep, err)
+}
+
+// uses is what the tests and the options of their framework ask for.
+func (p *testPlan) uses() detect.Uses {
+	uses := p.Uses()
+	uses.Paths = append(uses.Paths, p.namedByOptions()...)
+	return uses
 }
 
 // settle has the tasks of a suite find what its tests find here.

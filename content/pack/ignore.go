@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"os/exec"
 	"path"
 	"path/filepath"
@@ -180,14 +179,17 @@ func steps(p string) (out []string) {
 // open reads the rules of a directory that is looked through, and has git list
 // what belongs to it where it is a work tree of its own.
 func (ig *ignore) open(ctx context.Context, name string, list []fs.DirEntry, opts Options) error {
-	_, nested := ig.lists(name)
-	if _, err := os.Lstat(filepath.Join(ig.top, ig.rel, name, gitDir)); nested && err == nil {
+	_, listed := ig.lists(name)
+	if listed && slices.ContainsFunc(list, func(d fs.DirEntry) bool { return d.Name() == gitDir }) {
 		if err := ig.askGit(ctx, gitCommand{top: filepath.Join(ig.top, ig.rel, name)}, name+"/", opts); err != nil {
 			return err
 		}
 		ig.dropIgnored(ctx, name)
 	}
 	ig.addSpecial(ctx, name, list)
+	if !slices.ContainsFunc(list, func(d fs.DirEntry) bool { return d.Name()[0] == '.' }) {
+		return nil // no file of rules
+	}
 	return ig.read(path.Join(ig.rel, name))
 }
 

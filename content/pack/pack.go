@@ -62,6 +62,8 @@ type Options struct {
 	// Outline, unless it is nil, has the top of a git work tree get a .git with its commits, tags and index, and no content but
 	// the current one of files that are taken. It is called with what came of that; not where a rule takes .git, or leaves it out.
 	Outline func(failed error)
+	// WantsOutline, unless it is nil, says whether Outline counts. It is asked when the files are listed, so there is time to find that out.
+	WantsOutline func() bool
 	// NoIgnore also packs what git ignores and .labmeshignore leaves out, except .git.
 	NoIgnore bool
 	// Rules have the last word, also over NoIgnore: patterns as in .gitignore that

@@ -30,7 +30,7 @@ var outlineRefs = []string{"refs/tags", "refs/remotes", "refs/heads/main", "refs
 func (t *trees) repository(ctx context.Context, ig *ignore, opts Options) error {
 	at := slices.IndexFunc(t.entries, func(e entry) bool { return strings.HasPrefix(e.Path+"/", gitDir+"/") })
 	pointer := at >= 0 && t.entries[at].Path == gitDir && t.entries[at].Regular()
-	if !pointer && (at >= 0 || opts.Outline == nil || ig.rel != "" || workTree(ig.top) == "" || ig.keepsGit()) {
+	if !pointer && (at >= 0 || opts.Outline == nil || ig.rel != "" || workTree(ig.top) == "" || ig.keepsGit() || opts.WantsOutline != nil && !opts.WantsOutline()) {
 		return nil
 	}
 	var err error
@@ -52,7 +52,7 @@ func (t *trees) repository(ctx context.Context, ig *ignore, opts Options) error 
 	if err != nil {
 		return err
 	}
-	return w.dir(".", taken)
+	return w.dir(w.root, ".", ".", taken)
 }
 
 // small are the files whose committed versions an outline has room for.

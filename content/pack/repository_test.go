@@ -108,6 +108,22 @@ func TestRulesKeepAnOutlineHere(t *testing.T) {
 	}
 }
 
+func TestWhetherAnOutlineIsWantedIsAskedWhenTheFilesAreListed(t *testing.T) {
+	t.Parallel()
+	root := write(t, repository(t), map[string]string{".labmeshignore": "late\n", "sub/late": ""})
+	for _, wanted := range []bool{false, true} {
+		var said []string
+		to := copyOf(t, root, pack.Options{
+			LeftOut:      func(p string) { said = append(said, p) },
+			Outline:      func(err error) { must.Do(t, err) },
+			WantsOutline: func() bool { return wanted && slices.Contains(said, "sub/late") },
+		})
+		if _, err := os.Stat(filepath.Join(to, ".git")); (err == nil) != wanted {
+			t.Errorf("wanted: %v, and of .git: %v", wanted, err)
+		}
+	}
+}
+
 func TestTheRepositoryOfASecondWorkTreeStandsAlone(t *testing.T) {
 	t.Parallel()
 	root, second := repository(t), filepath.Join(t.TempDir(), "second")

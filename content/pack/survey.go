@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/content"
@@ -103,7 +104,7 @@ func (t *trees) survey(ctx context.Context, dir string, opts Options) error {
 			if w.around = main.ignore; w.around != nil {
 				w.around.allow(at)
 			}
-			err = w.dir(".", asGit)
+			err = w.dir(w.root, ".", ".", asGit)
 		}
 		if err != nil {
 			return err
@@ -216,7 +217,7 @@ func (w *walker) start(p string) error {
 		}
 	}
 	if info.IsDir() {
-		return w.dir(name, asGit)
+		return w.dir(w.root, name, name, asGit)
 	}
 	return w.add(name, info.Mode(), info, true)
 }
@@ -238,11 +239,11 @@ func (w *walker) beside(names []string) error {
 		}
 		return w.meant[dir]
 	})
-	return w.dir(".", asGit)
+	return w.dir(w.root, ".", ".", asGit)
 }
 
-// dir packs what is in a directory.
-func (w *walker) dir(name string, in fate) error {
+// dir packs what is in a directory, to which way leads from parent. It stays open for those in it: the root would walk the whole way to each.
+func (w *walker) dir(parent *os.Root, way, name string, in fate) error {
 	if w.done[name] {
 		return nil
 	}
@@ -250,12 +251,12 @@ func (w *walker) dir(name string, in fate) error {
 	if err := w.ctx.Err(); err != nil {
 		return err
 	}
-	f, err := w.root.Open(name)
+	dir, err := parent.OpenRoot(way)
 	if err != nil {
 		return w.refuse(w.opts, w.path(name), cause(err))
 	}
-	list, err := f.ReadDir(-1)
-	_ = f.Close() // it was only read
+	defer dir.Close() // it is only read
+	list, err := entriesOf(dir)
 	if err != nil {
 		return w.refuse(w.opts, w.path(name), cause(err))
 	}
@@ -272,15 +273,25 @@ func (w *walker) dir(name string, in fate) error {
 		if w.ways[name] && !w.ways[at] && !w.meant[at] {
 			continue
 		}
-		if err := w.child(at, d, in); err != nil {
+		if err := w.child(dir, at, d, in); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// entriesOf lists a directory in its own order.
+func entriesOf(dir *os.Root) ([]fs.DirEntry, error) {
+	f, err := dir.OpenFile(".", os.O_RDONLY|syscall.O_NONBLOCK, 0) // the last spares four calls of fcntl
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close() // it is only read
+	return f.ReadDir(-1)
+}
+
 // child packs one entry of a directory, or leaves it out.
-func (w *walker) child(name string, d fs.DirEntry, in fate) error {
+func (w *walker) child(dir *os.Root, name string, d fs.DirEntry, in fate) error {
 	take, below, named := true, in, false
 	switch {
 	case w.at == "" && w.opts.Also[name] != "":
@@ -292,7 +303,7 @@ func (w *walker) child(name string, d fs.DirEntry, in fate) error {
 	case w.around != nil:
 		take, _, named = w.around.decide(w.path(name), d.IsDir(), taken)
 	}
-	if take && !named && d.IsDir() && w.ofNode(name) {
+	if take && !named && d.IsDir() && ofNode(dir, d.Name()) {
 		take = false
 	}
 	switch {
@@ -302,7 +313,7 @@ func (w *walker) child(name string, d fs.DirEntry, in fate) error {
 		w.opts.LeftOut(w.path(name))
 	case !take:
 	case d.IsDir():
-		return w.dir(name, below)
+		return w.dir(dir, d.Name(), name, below)
 	default:
 		info, _ := d.Info() // it is looked at again when it is read
 		return w.add(name, d.Type(), info, named)
@@ -311,9 +322,9 @@ func (w *walker) child(name string, d fs.DirEntry, in fate) error {
 }
 
 // ofNode says whether a directory is the data dir of a node: it holds the keys of the mesh, and changes all the time.
-func (w *walker) ofNode(name string) bool {
+func ofNode(parent *os.Root, name string) bool {
 	for _, file := range []string{"node.key", "lock"} {
-		if info, err := w.root.Lstat(path.Join(name, file)); err != nil || !info.Mode().IsRegular() {
+		if info, err := parent.Lstat(path.Join(name, file)); err != nil || !info.Mode().IsRegular() {
 			return false
 		}
 	}
