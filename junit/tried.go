@@ -8,7 +8,7 @@ var (
 	gaveUp = regexp.MustCompile(`(?i)(cannot|can't|could not|couldn't|did not|didn't|failed to|unable to) (be )?(start|launch|open|bind|listen|lock|acquire|reserve|claim)`)
 
 	namesMemory = regexp.MustCompile(`(?i)\b(memory|v?ram)\b`)
-	tooLittle   = regexp.MustCompile(`(?i)enough|sufficient|allocat|\b(too little|out of|low|free)\b|\d ?[mg]i?b?\b`)
+	tooLittle   = regexp.MustCompile(`(?i)enough|sufficient|allocat|\b(too little|out of)\b|(^|[^\w-])(low|free)($|[^\w-])|\d ?[mg]i?b?\b`) // not low-memory or lock-free
 	ranOut      = regexp.MustCompile(`MemoryError|\bOOM\b`)
 )
 

@@ -16,6 +16,10 @@ func TestSkipsForWantOfMemoryAreKnown(t *testing.T) {
 		"not enough memory: 5.0G minimum needed":  true, // CPython
 		"needs 12GiB of VRAM":                     true,
 		"too little free RAM":                     true,
+		"memory is low":                           true,
+		"This is a low-memory specific test":      false, // pandas
+		"free-threaded builds leak memory":        false,
+		"shared memory is not lock-free":          false,
 		"CUDA OOM":                                true,
 		"an in-memory database has no backups":    false,
 		"shared memory is not available":          false,
