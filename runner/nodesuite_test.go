@@ -38,6 +38,12 @@ func TestNodeEndsAsItDoesAlone(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := run(t, c.source)
+			for _, group := range []string{"g", "p"} { // Node 26 takes it for the class of its tests
+				if _, is := got.cases["x.cjs::"+group+"::a"]; is {
+					named := strings.NewReplacer("test::a", group+"::a")
+					c.want, c.blamed = named.Replace(c.want), named.Replace(c.blamed)
+				}
+			}
 			if want := "x.cjs::" + strings.ReplaceAll(c.want, ",", "\nx.cjs::") + "\n"; got.verdicts() != want {
 				t.Errorf("%swant\n%s", got.verdicts(), want)
 			}
