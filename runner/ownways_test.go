@@ -51,7 +51,7 @@ def test_b(shared): assert shared
 		"no start or finish": protocol + "return bool(runner.runtestprotocol(item, nextitem=nextitem))",
 		"no finish":          protocol + "item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location); return bool(runner.runtestprotocol(item, nextitem=nextitem))",
 		"nothing shared":     protocol + "return runner.pytest_runtest_protocol(item, None)",
-		"other names":        protocol + "item._nodeid += ' (described)'",
+		"other names":        renames + protocol + "rename(item, item.nodeid + ' (described)')",
 		"a list that shrinks": "def pytest_runtestloop(session):\n    while session.items and not session.config.option.collectonly:\n" +
 			"        session.config.hook.pytest_runtest_protocol(item=session.items.pop(0), nextitem=(session.items or [None])[0])\n    return True\n",
 		"sections that are no text": "def pytest_runtest_call(item): item.add_report_section('call', 'seconds', 3.5)",

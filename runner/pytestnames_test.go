@@ -9,15 +9,23 @@ import (
 	"github.com/labmesh/labmesh/runner/suite"
 )
 
+// renames is how a conftest.py gives a test another id, before pytest 9.2 and since.
+const renames = `def rename(item, nodeid):
+    if hasattr(item, "_id"):
+        item._id = item._id.parse(nodeid)
+    else:
+        item._nodeid = nodeid
+`
+
 // TestNamesThatTheSuiteMakes: a conftest.py may call tests as it likes, and parameters may name the directory.
 func TestNamesThatTheSuiteMakes(t *testing.T) {
 	t.Parallel()
 	needPytest(t)
 	b := newBed(t)
-	tree := map[string]string{"conftest.py": `def pytest_collection_modifyitems(items):
+	tree := map[string]string{"conftest.py": renames + `def pytest_collection_modifyitems(items):
     for item in items:
         if item.obj.__doc__:
-            item._nodeid = item.obj.__doc__
+            rename(item, item.obj.__doc__)
 `, "sub/test_d.py": `import os, pytest
 def test_one(): "A customer logs in"
 def test_two():

@@ -3,7 +3,9 @@ import os
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from pytest import File
+    from typing import Any
+
+    from pytest import File, Item
 
 
 class Names:
@@ -51,3 +53,12 @@ def only(name: str, seen: "dict[str, int]") -> str:
     """The name, or for the second of that name name[2]."""
     n = seen[name] = seen.get(name, 0) + 1
     return name if n == 1 else only("%s[%d]" % (name, n), seen)
+
+
+def rename(item: "Item", nodeid: str) -> None:
+    """Gives a test another id. Pytest has no way for that, and keeps it in parts since 9.2."""
+    node: Any = item
+    if node.nodeid != nodeid:
+        node._nodeid = nodeid
+    if node.nodeid != nodeid and hasattr(getattr(node, "_id", None), "parse"):
+        node._id = node._id.parse(nodeid)

@@ -30,12 +30,12 @@ if __name__ == "__main__":  # children that are spawned import this file too
     keep_ours()
 from labmesh_capture import CAPTURE_MAX, bound_capture, name_capture
 from labmesh_exit import leave, note_threads
-from labmesh_names import Names, only, places_of
+from labmesh_names import Names, only, places_of, rename
 from labmesh_order import Order, tear_down
 from labmesh_progress import gather_dots
 from labmesh_reports import final, judge, properties, reason, sections, subtest
 from labmesh_seat import Seat, feeds_workers, leave_unspread, shown
-from labmesh_setups import exits_as_skips, sets_up
+from labmesh_setups import exits_as_skips, keep_exit, sets_up
 from labmesh_shared import excuses, fixture_line, shared_by, stints, takes_down
 from labmesh_status import FAIL_FAST, Status, deselected, told_to_stop
 from labmesh_typed import Typed
@@ -250,7 +250,8 @@ class Plugin:
     def pytest_runtest_logfinish(self, nodeid, location):
         self.helpers.unwatch(self.plan.get("timeout"))
         if self.at_hand(nodeid) and nodeid not in self.beside:
-            self.finished = self.run_of(nodeid)
+            cut_off = sys.exc_info()[1] is not None  # pytest 10 says this also while pytest.exit or the like ends the session
+            self.finished = None if cut_off else self.run_of(nodeid)
         else:
             self.end(self.run_of(nodeid), self.beside.pop(nodeid, None) or self.unannounced.pop(nodeid, []))
 
@@ -292,6 +293,7 @@ class Plugin:
     def timed(self, fixture: "FixtureDef", request: "SubRequest") -> "Generator[None, Any, Any]":
         """Is around the set-up of a fixture that tests share, and has its tear-down timed too."""
         node = request.node
+        vars(fixture)["labmesh_request"] = request  # for shared_by
         holder, counts = self.holder_of(fixture, request)
 
         def down() -> None:
@@ -511,6 +513,8 @@ def hooks(pytest, plugin, typed, seat, needs, cover, machine):
                 key = plugin.fixtures.shared_key(fixturedef.argname, request.node.nodeid)
                 with shown(seat.told(fixturedef.argname), request.config), sets_up(plugin.plan, plugin.events, key, fixturedef, "func", refusal):
                     took = yield from plugin.timed(fixturedef, request)
+            if took.excinfo:
+                keep_exit(pytest, fixturedef, request, took.excinfo[1])
             plugin.fixtures.ended(fixturedef, request, took.excinfo and took.excinfo[1])
 
         @pytest.hookimpl(hookwrapper=True)
@@ -590,7 +594,7 @@ def settle_names(items, plugin, File):
         name = plugin.naming.of(item.nodeid, item.getparent(File))
         for at, word in places:
             name = name.replace(at + "/", "" if word == "." else word + "/").replace(at, word)
-        item._nodeid = only(item.nodeid, names)
+        rename(item, only(item.nodeid, names))
         plugin.ids[item.nodeid] = plugin.helpers.short_id(only(name, ids))
 
 

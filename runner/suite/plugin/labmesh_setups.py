@@ -7,6 +7,8 @@ if TYPE_CHECKING:
     from types import ModuleType
     from typing import Any
 
+    from _pytest.fixtures import FixtureDef, SubRequest
+
     from labmesh_events import Events
 
 
@@ -32,6 +34,16 @@ def sets_up(plan: dict, events: "Events", key: str, holder: object, name: str, e
             setattr(holder, name, own)
 
 
+def ends_well(pytest: "ModuleType", error: object) -> bool:
+    return isinstance(error, pytest.exit.Exception) and getattr(error, "returncode", None) == 0
+
+
+def keep_exit(pytest: "ModuleType", fixture: "FixtureDef", request: "SubRequest", error: BaseException) -> None:
+    """Has a fixture that ended the session so do that for the next test too. Pytest 10 does not expect one."""
+    if ends_well(pytest, error) and fixture.cached_result is None:
+        fixture.cached_result = (None, fixture.cache_key(request), (error, error.__traceback__))
+
+
 def exits_as_skips(pytest: "ModuleType") -> object:
     """A hook by which pytest.exit(returncode=0) in a set-up skips the test at hand, and leaves its interpreter to the next."""
 
@@ -40,7 +52,7 @@ def exits_as_skips(pytest: "ModuleType") -> object:
         def pytest_runtest_setup(self) -> "Generator[None, Any, None]":
             took = yield
             error = took.excinfo and took.excinfo[1]
-            if isinstance(error, pytest.exit.Exception) and getattr(error, "returncode", None) == 0:
+            if ends_well(pytest, error):
                 skip = pytest.skip.Exception("pytest.exit: %s" % error)
                 if not hasattr(took, "force_exception"):  # before pluggy 1.1
                     raise skip

@@ -28,6 +28,8 @@ def shared_by(item: "Item", error: BaseException) -> "tuple[str, Node | None]":
     while at is not None:
         fixture, request = at.tb_frame.f_locals.get("self"), at.tb_frame.f_locals.get("request")
         if fixture is not None and request is not None and type(fixture).__name__ == "FixtureDef" and fixture.scope != "function":
+            if getattr(request, "node", None) is item:  # pytest 10 ends one for its next parameter by the request of the test
+                request = getattr(fixture, "labmesh_request", request)
             holder = getattr(request, "node", None)
             if holder in item.listchain()[:-1]:  # else its scope is a class, and the test is in none
                 return fixture_line(fixture, request), holder
