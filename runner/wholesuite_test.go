@@ -2,11 +2,14 @@ package runner_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/internal/must"
 	"github.com/labmesh/labmesh/runner/suite"
 )
 
@@ -131,6 +134,32 @@ class A(unittest.TestCase):
 `
 	conf := suite.Config{Suite: "s", Framework: suite.Unittest, Cases: ids("test_a.py::A::test_it")}
 	runChunk(t, map[string]string{"test_a.py": text}, conf).want(t, "test_a.py::A::test_it", labmesh.TestPassed, "")
+}
+
+func TestATestFailsThatPrintsWhatItsLocaleCannotEncode(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	const plain = "/usr/lib/locale/C.utf8"
+	if _, err := os.Stat(plain); err != nil {
+		t.Skip(err)
+	}
+	b, locales := newBed(t), t.TempDir()
+	must.Do(t, os.Symlink(plain, filepath.Join(locales, "xx_XX.UTF-8"))) // Python is lenient only in those that are called C
+	for _, c := range []struct {
+		text string
+		env  map[string]string
+		want labmesh.TestVerdict
+	}{
+		{`\xe9`, map[string]string{"LC_ALL": "C"}, labmesh.TestPassed},
+		{`\xe9`, map[string]string{"LC_ALL": "C", "PYTHONUTF8": "0"}, labmesh.TestError},
+		{`\udce9`, map[string]string{"LC_ALL": "xx_XX.UTF-8", "LOCPATH": locales}, labmesh.TestPassed},
+		{`\udce9`, map[string]string{"LC_ALL": "xx_XX.UTF-8", "LOCPATH": locales, labmesh.LocaleVariable: "LANG=C.UTF-8"}, labmesh.TestError},
+	} {
+		text := "import unittest\nclass A(unittest.TestCase):\n    def test_it(self): print('" + c.text + "')\n"
+		a := b.attempt(t, map[string]string{"test_a.py": text}, suite.Config{Framework: suite.Unittest, Cases: ids("test_a.py::A::test_it")})
+		a.Task.Spec.Env = c.env
+		b.run(t, a).want(t, "test_a.py::A::test_it", c.want, "")
+	}
 }
 
 // TestACheckOfTheSessionFailsNoCollection, in which no test has run.

@@ -261,6 +261,12 @@ def paths_of(plan: dict, events: Events) -> "list[str]":
     return paths
 
 
+def prints_as_at_home() -> bool:
+    """Whether the encoding of stdout is the submitter's choice, so that a test fails which prints what that cannot encode."""
+    told = "PYTHONIOENCODING" in os.environ or os.environ.get("PYTHONUTF8") == "0"
+    return told or bool(os.environ.get("MESH_TEST_LOCALE")) and sys.stdout.encoding.lower() == "utf-8"
+
+
 def load_plan() -> dict:
     """Reads the plan, and sets up for this interpreter alone what the programs that tests start are not to get."""
     with open(sys.argv[1], encoding="utf-8") as f:
@@ -269,7 +275,7 @@ def load_plan() -> dict:
         del os.environ["PYTHONHASHSEED"]
     if os.environ.get("PYTHONPATH") == "":  # to Python that is none, but not to a test
         del os.environ["PYTHONPATH"]
-    if "PYTHONIOENCODING" not in os.environ and hasattr(sys.stdout, "reconfigure"):
+    if hasattr(sys.stdout, "reconfigure") and not prints_as_at_home():
         for stream, errors in (sys.stdout, "surrogateescape"), (sys.stderr, "backslashreplace"):  # as in the locale C.UTF-8
             stream.reconfigure(encoding="utf-8", errors=errors)
     name_root(plan.get("repository", ""), os.path.join(os.path.dirname(plan["events"]), "named"))
