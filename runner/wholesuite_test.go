@@ -10,6 +10,7 @@ import (
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/internal/must"
+	"github.com/labmesh/labmesh/output"
 	"github.com/labmesh/labmesh/runner/suite"
 )
 
@@ -75,11 +76,11 @@ func TestATearDownWithinASetUpIsKnownAsOne(t *testing.T) {
 	needPytest(t)
 	const text = "import pytest\n@pytest.fixture(scope='module', params=[1, 2])\ndef db(request):\n    yield\n    assert request.param == 2\ndef test_a(db): pass\n"
 	c := runChunk(t, map[string]string{"test_a.py": text}, suite.Config{Framework: suite.Pytest, Cases: ids("test_a.py::test_a[1] test_a.py::test_a[2]")})
-	at := "test_a.py::test_a[2]"
-	if c.cases[at].Verdict == labmesh.TestPassed { // pytest 10 does it after the test before
-		at = "test_a.py::test_a[1]"
+	if strings.Contains(c.a.Output.Excerpt(output.Stdout).Text, ", pytest-10.") { // which does it after the test before
+		c.want(t, "test_a.py::test_a[1]", labmesh.TestError, "in teardown: fixture db[0] of test_a.py\n")
+		return
 	}
-	c.want(t, at, labmesh.TestError, "in teardown: fixture db")
+	c.want(t, "test_a.py::test_a[2]", labmesh.TestError, "\nin teardown: fixture db")
 }
 
 // TestASharedTearDownErrorSaysHowItsTestEnded, and which test has the error when the framework runs alone.
