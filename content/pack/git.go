@@ -178,7 +178,8 @@ func (g gitCommand) borrow(ctx context.Context) (_ gitCommand, end func(), err e
 	}
 	end = func() { _ = os.RemoveAll(own) } // if it stays, it is an empty directory
 	if err = errors.Join(os.Mkdir(filepath.Join(own, "objects"), 0o700), os.Mkdir(filepath.Join(own, "refs"), 0o700),
-		os.WriteFile(filepath.Join(own, "HEAD"), []byte("ref: refs/heads/none\n"), 0o600)); err != nil {
+		os.WriteFile(filepath.Join(own, "HEAD"), []byte("ref: refs/heads/none\n"), 0o600),
+		os.WriteFile(filepath.Join(own, "config"), []byte(repoConfig(common)), 0o600)); err != nil {
 		end()
 		return g, nil, err
 	}

@@ -28,10 +28,11 @@ func git(t testing.TB, dir string, args ...string) string {
 		t.Skip("no git here")
 	}
 	cmd := exec.CommandContext(t.Context(), "git", append([]string{"-c", "safe.directory=*", "-c", "protocol.file.allow=always", "-c", "user.name=t", "-c", "user.email=t@example.invalid"}, args...)...)
-	cmd.Dir = dir
-	out, err := cmd.CombinedOutput()
+	var said strings.Builder // newer versions have more hints
+	cmd.Dir, cmd.Stderr = dir, &said
+	out, err := cmd.Output()
 	if err != nil {
-		t.Fatalf("git %q: %v: %s", args, err, out)
+		t.Fatalf("git %q: %v: %s%s", args, err, out, &said)
 	}
 	return string(out)
 }
@@ -42,10 +43,24 @@ func packed(t testing.TB, root string, opts pack.Options) []string {
 	return paths(t, &c, dir(t, &c, root, opts))
 }
 
+// ofAnotherUser gives a repository away that ignores c, and returns its directory d.
+func ofAnotherUser(t *testing.T, root string) string {
+	t.Helper()
+	if os.Getuid() != 0 {
+		t.Skip("only root can give files away")
+	}
+	write(t, root, map[string]string{".git/info/exclude": "c\n"})
+	for _, p := range []string{root, filepath.Join(root, ".git"), filepath.Join(root, ".git", "config")} {
+		must.Do(t, os.Chown(p, 12345, 12345))
+	}
+	return filepath.Join(root, "d")
+}
+
 func TestGitDecidesWhatBelongsToItsWorkTree(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		files map[string]string
+		init  []string
 		git   [][]string
 		more  func(t *testing.T, root string) string // what is packed, if it is not root
 		want  []string
@@ -85,17 +100,15 @@ func TestGitDecidesWhatBelongsToItsWorkTree(t *testing.T) {
 		"tracked though ignored, in a clone of another user": {
 			files: map[string]string{".gitignore": "*.csv\n", "d/a.csv": "1", "d/b.csv": "2", "d/c": "3"},
 			git:   [][]string{{"add", "-f", "d/a.csv"}},
-			more: func(t *testing.T, root string) string {
-				if os.Getuid() != 0 {
-					t.Skip("only root can give files away")
-				}
-				write(t, root, map[string]string{".git/info/exclude": "c\n"})
-				for _, p := range []string{root, filepath.Join(root, ".git"), filepath.Join(root, ".git", "config")} {
-					must.Do(t, os.Chown(p, 12345, 12345))
-				}
-				return filepath.Join(root, "d")
-			},
-			want: []string{"a.csv"},
+			more:  ofAnotherUser,
+			want:  []string{"a.csv"},
+		},
+		"the same with SHA-256": {
+			init:  []string{"--object-format=sha256"},
+			files: map[string]string{".gitignore": "*.csv\n", "d/a.csv": "1", "d/b.csv": "2", "d/c": "3"},
+			git:   [][]string{{"add", "-f", "d/a.csv", ".gitignore"}},
+			more:  ofAnotherUser,
+			want:  []string{"a.csv"},
 		},
 		"files that are tracked and gone": {
 			files: map[string]string{"a": "1", "d/gone": "2"},
@@ -158,7 +171,7 @@ func TestGitDecidesWhatBelongsToItsWorkTree(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			root := write(t, t.TempDir(), c.files)
-			git(t, root, "init", "-q")
+			git(t, root, append([]string{"init", "-q"}, c.init...)...)
 			for _, args := range c.git {
 				git(t, root, args...)
 			}

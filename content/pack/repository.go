@@ -94,7 +94,7 @@ func (r *repoCopy) write(ctx context.Context) error {
 	r.err = cmp.Or(r.err, os.MkdirAll(filepath.Join(r.to, "refs", "heads"), 0o700), os.MkdirAll(filepath.Join(r.to, "objects", "pack"), 0o700))
 	r.put("HEAD", head+"\n")
 	r.put("packed-refs", refs)
-	r.put("config", repoConfig(commit))
+	r.put("config", repoConfig(common))
 	for _, name := range []string{"shallow", "info/exclude"} {
 		if text, err := readSmall(filepath.Join(common, name)); err == nil && len(text) > 0 {
 			r.put(name, string(text))
@@ -170,9 +170,12 @@ func quotedPath(p string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(p) + `"`
 }
 
-func repoConfig(commit string) string {
-	const sha256Digits = 64
-	if len(commit) == sha256Digits {
+// bySHA256 is how the configuration of a repository says that its objects, also in its index, have such names.
+var bySHA256 = regexp.MustCompile(`(?im)^\s*objectformat\s*=\s*"?sha256`)
+
+// repoConfig is the configuration of a repository that can have the objects and the index of another.
+func repoConfig(common string) string {
+	if config, _ := readSmall(filepath.Join(common, "config")); bySHA256.Match(config) { // without one it is SHA-1
 		return "[core]\n\trepositoryformatversion = 1\n\tbare = false\n[extensions]\n\tobjectformat = sha256\n"
 	}
 	return "[core]\n\trepositoryformatversion = 0\n\tbare = false\n"

@@ -82,6 +82,19 @@ func TestAnOutlineIsMadeOfAnyKindOfClone(t *testing.T) {
 	}
 }
 
+func TestAnOutlineHasWhatIsStagedBeforeTheFirstCommit(t *testing.T) {
+	t.Parallel()
+	for _, format := range []string{"sha1", "sha256"} {
+		root := write(t, t.TempDir(), map[string]string{"a": "staged"})
+		git(t, root, "init", "-q", "--object-format="+format)
+		git(t, root, "add", "a")
+		to := copyOf(t, root, pack.Options{Outline: func(err error) { must.Do(t, err) }})
+		if got := git(t, to, "show", ":a"); got != "staged" {
+			t.Errorf("%s: %q", format, got)
+		}
+	}
+}
+
 func TestAnOutlinePassesOverTheFilesThatItsRepositoryDoes(t *testing.T) {
 	t.Parallel()
 	root := repository(t)
