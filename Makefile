@@ -47,7 +47,7 @@ CHAOS ?= -bench . -chaos.long
 SEEDS ?= 2000
 FIRST ?= 1
 
-.PHONY: help build install uninstall packages test-packages fmt vet check needs test test-all test-gpu test-browser pictures test-python test-workflows short race serial sim fuzz bench bench-browser bench-engine chaos demo lab clean
+.PHONY: help build install uninstall packages test-packages fmt vet check needs test test-all test-newest test-gpu test-browser pictures test-python test-workflows short race serial sim fuzz bench bench-browser bench-engine chaos demo lab clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
@@ -102,6 +102,9 @@ short: # its tests of real processes mostly wait: four at a time
 test-all: export LABMESH_TEST_TORCH = 1
 test-all: VETFLAGS = -race # looks at what the tests compile anyway
 test-all: needs fmt vet test-python race serial sim chaos test-browser ## all tests whole: under the race detector, with PyTorch, 2,000 meshes in virtual time, broken machines and lines, in a browser
+
+test-newest: ## the packages that run or read Python, pytest, Node, git and Go, with new versions of these (scripts/test-newest)
+	scripts/test-newest -short $(TESTFLAGS) -p $(TEST_PARALLEL) -parallel 4 -timeout $(TEST_TIMEOUT) ./runner/... ./content/pack ./cmd/labmesh/...
 
 test-gpu: build ## what only a machine with an NVIDIA GPU can show, with figures; says why where it skips
 	scripts/test-gpu $(BIN)

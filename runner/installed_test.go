@@ -96,7 +96,7 @@ func TestCoverageLacksTheScriptsThatWereMadeForTheProject(t *testing.T) {
 	a.Task.Spec.Env = map[string]string{"MESH_TEST_INSTALLED": `{"distributions": [{"name": "tool", "version": "1", "metadata": "", "entry_points": "[console_scripts]\ntool = cli:main\n"}]}`}
 	b.run(t, a)
 	const program = "import coverage, sys; d = coverage.CoverageData(sys.argv[1]); d.read(); print(*sorted(d.measured_files()))"
-	if out, err := osexec.CommandContext(t.Context(), "/usr/bin/python3", "-c", program, filepath.Join(a.Keep(), "coverage.0")).CombinedOutput(); string(out) != "cli.py test_a.py\n" {
+	if out, err := osexec.CommandContext(t.Context(), pythonWithPytest(), "-c", program, filepath.Join(a.Keep(), "coverage.0")).CombinedOutput(); string(out) != "cli.py test_a.py\n" {
 		t.Errorf("%v: %s", err, out)
 	}
 }

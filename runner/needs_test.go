@@ -26,13 +26,19 @@ func needPytest(t *testing.T) {
 	}
 }
 
-// needPlugin skips a test unless the pytest of the system has the plugin with this module.
+// needPlugin skips a test unless that interpreter has the plugin with this module.
 func needPlugin(t *testing.T, module string) {
 	t.Helper()
 	needPytest(t)
-	if osexec.CommandContext(t.Context(), "/usr/bin/python3", "-c", "import pytest, "+module).Run() != nil {
-		t.Skipf("/usr/bin/python3 has no %s: make needs", module)
+	if osexec.CommandContext(t.Context(), pythonWithPytest(), "-c", "import pytest, "+module).Run() != nil {
+		t.Skipf("%s has no %s: install it, or name another in LABMESH_PYTHON", pythonWithPytest(), module)
 	}
+}
+
+// isPython reports whether that interpreter has a version such as "3, 15", or a later one.
+func isPython(t *testing.T, version string) bool {
+	t.Helper()
+	return osexec.CommandContext(t.Context(), pythonWithPytest(), "-c", "import sys; assert sys.version_info >= ("+version+")").Run() == nil
 }
 
 func needProgram(t *testing.T, name string) {

@@ -456,7 +456,7 @@ func TestWhatTestsCoverIsKept(t *testing.T) {
 		t.Errorf("%s%+v", c.verdicts(), c.outcome)
 	}
 	program := "import coverage, sys; d = coverage.CoverageData(sys.argv[1]); d.read(); print(*d.measured_files())"
-	out, err := osexec.CommandContext(t.Context(), "/usr/bin/python3", "-c", program, filepath.Join(c.a.Keep(), "coverage.1")).CombinedOutput()
+	out, err := osexec.CommandContext(t.Context(), pythonWithPytest(), "-c", program, filepath.Join(c.a.Keep(), "coverage.1")).CombinedOutput()
 	if err != nil || string(out) != "pkg/__init__.py\n" {
 		t.Errorf("%v: %s", err, out)
 	}
@@ -490,7 +490,7 @@ func BenchmarkPytestChunk(b *testing.B) {
 		fmt.Fprintf(&text, "def test_%d(): pass\n", i)
 		all = append(all, fmt.Sprintf("test_a.py::test_%d", i))
 	}
-	if osexec.Command("/usr/bin/python3", "-c", "import pytest").Run() != nil {
+	if pythonWithPytest() == "" {
 		b.Skip("no pytest")
 	}
 	bd := newBed(b)
@@ -506,7 +506,7 @@ func BenchmarkPytestChunk(b *testing.B) {
 	b.Run("pytest", func(b *testing.B) {
 		a := bd.attempt(b, map[string]string{"test_a.py": text.String()}, conf)
 		for b.Loop() {
-			cmd := osexec.Command("/usr/bin/python3", "-m", "pytest", "-q", "-p", "no:cacheprovider", "test_a.py")
+			cmd := osexec.Command(pythonWithPytest(), "-m", "pytest", "-q", "-p", "no:cacheprovider", "test_a.py")
 			cmd.Dir = a.Work()
 			if out, err := cmd.CombinedOutput(); err != nil {
 				b.Fatalf("%s: %v", out, err)

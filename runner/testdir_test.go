@@ -130,7 +130,7 @@ func TestCoverageOfAllHasTheProjectAlone(t *testing.T) {
 		tree := map[string]string{"api/test_a.py": "def test_a(): pass\n", "api/.coveragerc": "[run]\nomit = /usr/*\n" + config}
 		c := runIn(t, "api", tree, suite.Config{Framework: suite.Pytest, Args: ids("--cov"), Cases: ids("api/test_a.py::test_a")})
 		program := "import coverage, sys; d = coverage.CoverageData(sys.argv[1]); d.read(); print(*d.measured_files())"
-		out, err := osexec.CommandContext(t.Context(), "/usr/bin/python3", "-c", program, filepath.Join(c.a.Keep(), "coverage.0")).CombinedOutput()
+		out, err := osexec.CommandContext(t.Context(), pythonWithPytest(), "-c", program, filepath.Join(c.a.Keep(), "coverage.0")).CombinedOutput()
 		if err != nil || string(out) != want {
 			t.Errorf("%q: %v: %s", config, err, out)
 		}

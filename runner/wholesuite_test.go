@@ -146,6 +146,10 @@ func TestATestFailsThatPrintsWhatItsLocaleCannotEncode(t *testing.T) {
 	}
 	b, locales := newBed(t), t.TempDir()
 	must.Do(t, os.Symlink(plain, filepath.Join(locales, "xx_XX.UTF-8"))) // Python is lenient only in those that are called C
+	inOthers := labmesh.TestError
+	if isPython(t, "3, 15") { // from which on it is in UTF-8 mode
+		inOthers = labmesh.TestPassed
+	}
 	for _, c := range []struct {
 		text string
 		env  map[string]string
@@ -154,7 +158,7 @@ func TestATestFailsThatPrintsWhatItsLocaleCannotEncode(t *testing.T) {
 		{`\xe9`, map[string]string{"LC_ALL": "C"}, labmesh.TestPassed},
 		{`\xe9`, map[string]string{"LC_ALL": "C", "PYTHONUTF8": "0"}, labmesh.TestError},
 		{`\udce9`, map[string]string{"LC_ALL": "xx_XX.UTF-8", "LOCPATH": locales}, labmesh.TestPassed},
-		{`\udce9`, map[string]string{"LC_ALL": "xx_XX.UTF-8", "LOCPATH": locales, labmesh.LocaleVariable: "LANG=C.UTF-8"}, labmesh.TestError},
+		{`\udce9`, map[string]string{"LC_ALL": "xx_XX.UTF-8", "LOCPATH": locales, labmesh.LocaleVariable: "LANG=C.UTF-8"}, inOthers},
 	} {
 		text := "import unittest\nclass A(unittest.TestCase):\n    def test_it(self): print('" + c.text + "')\n"
 		a := b.attempt(t, map[string]string{"test_a.py": text}, suite.Config{Framework: suite.Unittest, Cases: ids("test_a.py::A::test_it")})

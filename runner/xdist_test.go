@@ -48,7 +48,7 @@ func (m meeting) inChunks(t *testing.T, processes string) string {
 // alone runs it in each process of pytest-xdist.
 func (m meeting) alone(t *testing.T) string {
 	t.Helper()
-	cmd := osexec.CommandContext(t.Context(), "/usr/bin/python3", "-m", "pytest", "--dist=each")
+	cmd := osexec.CommandContext(t.Context(), pythonWithPytest(), "-m", "pytest", "--dist=each")
 	cmd.Dir = files(t, m.tree)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)

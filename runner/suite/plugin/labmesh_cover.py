@@ -93,7 +93,7 @@ def tally(cov: "Coverage", asked: dict) -> "dict | None":
             files[name] = {"all": found.numbers.n_statements + found.numbers.n_branches, "missed": missed}
         return found
 
-    cov._analyze = count  # type: ignore[method-assign]  # the JSON report takes longer, and has no branches before 6.5
+    cov._analyze = count  # type: ignore[assignment, method-assign]  # the JSON report takes longer, and has no branches before 6.5
     try:
         with warnings.catch_warnings():
             warnings.simplefilter("ignore")
