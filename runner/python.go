@@ -178,7 +178,7 @@ func (p *pythons) choose(ctx context.Context, file, node string, args []string) 
 	if info.IsDir() {
 		dir, base = file, "."
 	}
-	text := head(file)
+	text := suite.PlainImports(head(file))
 	defines := suite.OnlyDefinesTests(text)
 	named := defines || node != "" || info.IsDir() || strings.HasPrefix(base, "test_") || strings.HasSuffix(base, "_test.py")
 	env := []string{"PYTHONDONTWRITEBYTECODE=1", "PYTHONUNBUFFERED=1"}

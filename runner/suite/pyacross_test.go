@@ -22,6 +22,7 @@ func TestFilesThatBuildOnOneAnotherAreChained(t *testing.T) {
 		{"state.user = 1", "assert state.user", true},
 		{"pass\n@pytest.mark.order(1)\n@pytest.mark.order(2)", "pass\n@pytest.mark.order(3)", true},
 		{"pass\n@pytest.mark.order(1)\n@pytest.mark.order(2)", "pass\n@pytest.mark.order(1)\n@pytest.mark.order(3)", false},
+		{"made['id'] = 1", "assert made['id']", true},
 		{"run['id'] = 1", "assert run['name']", false},
 		{"own['id'] = 1", "assert own['id']", false},
 		{"run['id'] = 1", "run['id'] = 2\n    assert run['id']", false},
@@ -29,7 +30,7 @@ func TestFilesThatBuildOnOneAnotherAreChained(t *testing.T) {
 		{"sys.argv = []", "assert sys.argv", false},
 		{"assert not state.user", "state.user = 1", false},
 	} {
-		const head = "import sys, state\ndef test_it(run, own):\n    "
+		const head = "import sys, state\nlazy from state import made\ndef test_it(run, own):\n    "
 		root := t.TempDir()
 		for name, text := range map[string]string{"conftest.py": conftest, "state.py": "", "test_a.py": head + c.first, "test_b.py": head + "pass", "test_c.py": head + c.last} {
 			must.Do(t, os.WriteFile(filepath.Join(root, name), []byte(text), 0o600))

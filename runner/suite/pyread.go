@@ -58,7 +58,7 @@ func pySource(dir *os.Root, name string) string {
 		return ""
 	}
 	text, _ := io.ReadAll(io.LimitReader(f, pySourceMax))
-	return string(text)
+	return string(PlainImports(text))
 }
 
 // readPython reads the text of a file, whose tests may share fixtures of other files.

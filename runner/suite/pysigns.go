@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"bytes"
 	"regexp"
 	"slices"
 )
@@ -15,6 +16,16 @@ var (
 
 // PythonCode is the text of a Python file without comments and long strings.
 func PythonCode(text []byte) []byte { return pyNoCode.ReplaceAll(text, nil) }
+
+var pyLazy = regexp.MustCompile(`(?m)(^[ \t]*|: *)lazy (import |from )`)
+
+// PlainImports is the text of a Python file without the keyword lazy. For what it imports that makes no difference.
+func PlainImports(text []byte) []byte {
+	if !bytes.Contains(text, []byte("zy import ")) && !bytes.Contains(text, []byte("zy from ")) { // z is rare
+		return text
+	}
+	return pyLazy.ReplaceAll(text, []byte("$1$2"))
+}
 
 // IsPythonProgram reports whether a file seems to be there to be run, and not to be imported.
 func IsPythonProgram(text []byte) bool { return pyActs.Match(PythonCode(text)) }

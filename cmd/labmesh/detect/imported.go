@@ -26,7 +26,7 @@ var (
 // importsOf are the modules that the text of a Python file may import, by their whole names. A relative one counts from dir.
 func importsOf(dir string, text []byte) (modules []string) {
 	for rest := text; len(rest) > 0; _, rest, _ = bytes.Cut(rest, []byte("\n")) { // an expression over all the text takes ten times as long
-		statement := bytes.TrimLeft(bytes.TrimPrefix(bytes.TrimLeft(rest, " \t"), []byte("lazy ")), " \t")
+		statement := bytes.TrimLeft(rest, " \t")
 		if bytes.HasPrefix(statement, []byte("import")) || bytes.HasPrefix(statement, []byte("from")) {
 			modules = append(modules, importsBy(dir, statement)...)
 		}

@@ -15,6 +15,7 @@ func TestTheModulesOfOthersThatAProjectImportsAreFound(t *testing.T) {
 		{"tests/test_b.py", "try: import a; b = 1\r\nif x:\r\n\tfrom c.d import (e,\r\n", "a c"},
 		{"tests/test_b.py", `a = pytest.importorskip("b.c")` + "\nif find_spec('d'):", "b d"},
 		{"tests/test_b.py", "from . import a\nfrom .b import c\nimportlib.import_module(name)\nimportant = 1", ""},
+		{"tests/test_b.py", "lazy import a\nif x: lazy from b import c\n# too lazy import d", "a b"},
 		{"tests/test_b.py", `"""What is left to import later."""`, ""},
 		{"src/app/fast.py", "import numpy, app.slow", "numpy"},
 		{"helper.py", "import yaml", "yaml"},

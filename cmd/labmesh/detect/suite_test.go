@@ -45,6 +45,8 @@ func TestNoTestIsLeftToAFrameworkThatDoesNotSeeIt(t *testing.T) {
 		"from pytest_bdd import scenarios\nscenarios('features')\n":                                      "pytest",
 		"def describe_a():\n    def it_works(): pass\n":                                                  "pytest",
 		"import unittest\nimport pytest_mine\nclass B(unittest.TestCase):\n    def test_c(self): pass\n": "unittest",
+		"lazy from base import Base\nclass TestB(Base):\n    pass\n":                                     "pytest",
+		"lazy import pytest\n" + unittestFile:                                                            "pytest",
 		"from base import Base\nclass TestB(Base):\n    pass\n":                                          "pytest",
 		"import unittest\ndef test_suite():\n    s = 1\n\n    return unittest.TestSuite([s])\n":          "unittest",
 		"import unittest\ndef test_suite():\n    assert 1\ndef other(): unittest.TestSuite()\n":          "pytest",

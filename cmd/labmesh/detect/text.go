@@ -6,11 +6,14 @@ import (
 	"iter"
 	"os"
 	"slices"
+	"strings"
+
+	chunks "github.com/labmesh/labmesh/runner/suite"
 )
 
 // Each run looks through megabytes of sources for some dozen signs, before its first test begins.
 
-// head is the beginning of a file; nothing of what is no file or cannot be read.
+// head is the beginning of a file; nothing of what is no file or cannot be read. Of Python all imports are plain.
 func head(path string) []byte {
 	info, err := os.Stat(path)
 	if err != nil || !info.Mode().IsRegular() { // to open a named pipe waits for a writer
@@ -23,6 +26,9 @@ func head(path string) []byte {
 	defer f.Close() // it is only read
 	text := make([]byte, min(info.Size(), testHeadBytes))
 	n, _ := io.ReadFull(f, text) // what could be read is looked at
+	if strings.HasSuffix(path, ".py") {
+		return chunks.PlainImports(text[:n])
+	}
 	return text[:n]
 }
 

@@ -17,7 +17,7 @@ from types import ModuleType
 
 from labmesh_events import here, start, unlisted
 
-RELATIVE = re.compile(rb"^[ \t]*from[ \t]+(\.+)[\w.]*[ \t]+import\b", re.MULTILINE)
+RELATIVE = re.compile(rb"^[ \t]*(?:lazy )?from[ \t]+(\.+)[\w.]*[ \t]+import\b", re.MULTILINE)
 DEFINED = re.compile(rb"^(?:class|def) +(\w+)", re.MULTILINE)
 GIVEN = [os.path.abspath(entry) for entry in sys.path]  # before any test has added to it
 
@@ -42,7 +42,7 @@ def reach_out(top: str) -> bool:
 @functools.lru_cache(maxsize=None)
 def name_module(top: str, module: str) -> bool:
     """Whether tests in a directory import a module, or name something in it as mock.patch takes that."""
-    named = re.compile(rb"""^[ \t]*(from|import)[ \t]+%s\b|["']%s\.\w+\.""" % (2 * (re.escape(os.fsencode(module)),)), re.MULTILINE)
+    named = re.compile(rb"""^[ \t]*(lazy )?(from|import)[ \t]+%s\b|["']%s\.\w+\.""" % (2 * (re.escape(os.fsencode(module)),)), re.MULTILINE)
     return any(named.search(text) for _, text in sources(top))
 
 

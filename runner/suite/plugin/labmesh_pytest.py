@@ -25,6 +25,9 @@ if TYPE_CHECKING:
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 if __name__ == "__main__":  # children that are spawned import this file too
+    import labmesh_eager as eager
+
+    eager.begin()
     from labmesh_compiled import keep_compiled, keep_ours, keep_rewritten
 
     keep_ours()
@@ -679,6 +682,7 @@ def main():
     plan = helpers.load_plan()
     events = helpers.Events(plan["events"], watch_ports)
     sys.path.remove(HERE)
+    eager.end()
     limit_open_files()
     helpers.enter()
     as_script()

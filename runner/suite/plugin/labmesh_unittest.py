@@ -7,6 +7,9 @@ import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
+import labmesh_eager as eager
+
+eager.begin()
 from labmesh_compiled import keep_compiled, keep_ours
 
 keep_ours()
@@ -42,6 +45,7 @@ from labmesh_fixtures import digest
 from labmesh_result import Result, result_class
 
 sys.path.pop()
+eager.end()
 
 
 def options(args):
