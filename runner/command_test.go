@@ -56,7 +56,9 @@ func TestCommandWithJUnit(t *testing.T) {
 		"an error that Vitest caught": {oneFails + `printf 'Vitest caught 1 unhandled error during the test run.\nError: down\n' >&2; exit 1`, "a.x", "a.x::a failed\na.x::sh error\n", "Error: down\nVitest caught", false},
 		"and has in its report": {`echo "<testsuite name='vitest unhandled errors'><testcase name='e'><error message='down'/></testcase></testsuite>" >$1; echo 'Vitest caught 1 unhandled error'; exit 1`,
 			"a.x", "a.x::e error\n", "down", false},
-		"a group of Bun":   {oneFails + `printf '# Unhandled error between tests\n9 | log("error: not this")\nerror: down\n' >&2; exit 1`, "a.x", "a.x::a failed\na.x::sh error\n", "error: down\n# Unhandled", false},
+		"a group of Bun": {oneFails + `printf '# Unhandled error between tests\n9 | log("error: not this")\nerror: down\n' >&2; exit 1`, "a.x", "a.x::a failed\na.x::sh error\n", "error: down\n# Unhandled", false},
+		"which Bun 1.5 reports": {`echo "<testsuite><testcase name='(unhandled error)'><failure message='down'/></testcase></testsuite>" >$1; echo '# Unhandled error between tests' >&2; exit 1`,
+			"a.x", "a.x::(unhandled error) failed\n", "down", false},
 		"a hook of behave": {oneFails + `printf 'HOOK-ERROR in after_all: OSError: down\nError: known\n'; exit 1`, "a.x", "a.x::a failed\na.x::sh error\n", "after_all: OSError: down; its last", false},
 		"a suite that GoogleTest reports": {`echo "<testsuite name='Db'><testcase name=''><failure message='down'/></testcase></testsuite>" >$1; echo '[  FAILED  ] Db: SetUpTestSuite or TearDownTestSuite'; exit 1`,
 			"a.x", "a.x:: failed\n", "down", false},
@@ -94,6 +96,45 @@ func TestCommandWithJUnit(t *testing.T) {
 			if tc.Framework != "junit" {
 				t.Errorf("%+v", tc)
 			}
+		}
+	}
+}
+
+func TestAFileRunAloneKeepsTheIDsOfItsTests(t *testing.T) {
+	t.Parallel()
+	b := newBed(t)
+	for _, class := range []string{"./tests/a.x", "a.x", "tests/a.x"} { // of Deno, Bats and Vitest
+		ids := func(others bool) string {
+			script := `echo "<testsuite><testcase classname='` + class + `' name='t'/></testsuite>" >$1`
+			return b.run(t, b.attempt(t, nil, suite.Config{Framework: suite.Command, Command: []string{"sh", "-c", script, "sh", "{junit}", "{files}"}, Files: []string{"tests/a.x"}, Others: others})).verdicts()
+		}
+		if alone, among, want := ids(false), ids(true), class+"::t passed\n"; alone != want || among != want {
+			t.Errorf("alone %q, among others %q; want %q", alone, among, want)
+		}
+	}
+}
+
+// The lines are those of Deno 2.9.
+func TestAStepOfDenoCountsInTheLastTryOfItsTest(t *testing.T) {
+	t.Parallel()
+	const (
+		retried = "t ... \033[33mretrying (attempt 1 failed)\033[0m (1 test step failed)\n"
+		passes  = `<testcase name="t"/>`
+		fails   = `<testcase name="t"><failure/></testcase>`
+		steps   = `<testcase name="t > s"><failure/></testcase><testcase name="t > s"/>`
+		both    = "a.x::t > s failed\na.x::t > s[2] passed\n"
+	)
+	b := newBed(t)
+	for _, c := range []struct{ printed, cases, want string }{
+		{retried, passes + steps, "a.x::t passed\na.x::t > s passed\n"},
+		{retried, fails + steps, "a.x::t failed\n" + both},
+		{retried, fails + passes + steps, "a.x::t failed\na.x::t[2] passed\n" + both},
+		{"", passes + steps, "a.x::t passed\n" + both},
+	} {
+		got := b.run(t, b.attempt(t, map[string]string{"report": "<testsuite>" + c.cases + "</testsuite>", "printed": c.printed},
+			suite.Config{Framework: suite.Command, Command: []string{"sh", "-c", "cp report $1; cat printed", "sh", "{junit}"}, Files: []string{"a.x"}}))
+		if got.verdicts() != c.want {
+			t.Errorf("%q, %s:\n%s", c.printed, c.cases, got.verdicts())
 		}
 	}
 }

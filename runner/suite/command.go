@@ -211,12 +211,15 @@ func (c *commandRun) readReport(printed string) (seen map[string]bool, err error
 			c.record(v)
 		}
 	}
-	meson := readMeson(printed)
+	meson, deno := readMeson(printed), readDeno(printed)
 	if c.well {
 		printed = "" // what reads like a failure there is none
 	}
 	node, ctest, late := readNode(printed), readCTest(printed), c.lateErrors(printed)
 	err = readReports(kept, func(t junit.Result) {
+		if deno.outdated(t) {
+			return
+		}
 		if t.AfterSkip && c.well {
 			t.Verdict, t.Message = labmesh.TestSkipped, "it has failed after t.skip(), which Node passes over: "+t.Message
 		}
@@ -295,10 +298,13 @@ func (c *commandRun) fileOf(t junit.Result) string {
 		}
 	}
 	switch {
-	case len(c.files) == 1 && (!c.conf.Others || eachAlone(c.conf.Command)): // else it would be called otherwise in a chunk of more files
+	case len(c.files) == 1 && (eachAlone(c.conf.Command) || !c.conf.Others && !isCalled(c.files[0], t.Class)): // else it would be called otherwise among more files
 		return c.files[0]
 	case name != "":
 		return name
 	}
 	return cmp.Or(t.Class, c.dir.fromRoot(t.Suite))
 }
+
+// isCalled reports whether the class of a case is its file, as Deno and Bats have it.
+func isCalled(file, class string) bool { return class == "./"+file || class == filepath.Base(file) }

@@ -37,10 +37,10 @@ var (
 // unindentedError is one that Playwright prints outside of a test.
 var unindentedError = regexp.MustCompile(`(?m)^\w*Error: .+`)
 
-// standsForOutside reports whether a bad case is such a failure: as Vitest 5 and newer GoogleTest report it, or as a test of CTest
-// or Meson is a whole program.
+// standsForOutside reports whether a bad case is such a failure: as Vitest 5, Bun 1.5 and newer GoogleTest report it, or as a test of
+// CTest or Meson is a whole program.
 func standsForOutside(t junit.Result) bool {
-	return t.Suite == "vitest unhandled errors" || t.Name == "" && t.Class == "" || strings.Contains(t.Message, "Sanitizer: ")
+	return t.Suite == "vitest unhandled errors" || t.Name == "(unhandled error)" || t.Name == "" && t.Class == "" || strings.Contains(t.Message, "Sanitizer: ")
 }
 
 // failedOutside says what has failed by an output besides tests, with the reason first; "" where nothing reads so.
