@@ -2,6 +2,7 @@ package runner_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -45,6 +46,31 @@ def test_paths(path): pass
 	c = b.run(t, b.attempt(t, tree, suite.Config{Framework: suite.Pytest, Paths: []string{"sub"}, Cases: all}))
 	if r := c.result; r.Passed != 5 || r.Failed != 1 || r.Errors != 0 {
 		t.Errorf("%s%+v", c.verdicts(), r)
+	}
+}
+
+// TestAPathKeepsItsNameWhereverTheCopyLies: pytest 9.2 numbers a parameter above 100 characters, or takes a digest of it.
+func TestAPathKeepsItsNameWhereverTheCopyLies(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	short, b := strings.Repeat("x", 99), newBed(t)
+	tree := map[string]string{"test_a.py": `import enum, os, pytest
+class Word(str, enum.Enum): it = os.path.abspath("word")
+@pytest.mark.parametrize("path", [os.path.abspath("` + short + `"), os.path.abspath(b"b` + short + `"), Word.it, b"\xff", os.path.abspath("y" * 101)])
+def test_it(path): pass
+`}
+	for _, strategy := range []string{"short", "sha256"} {
+		ids := func() (all []string) {
+			conf := suite.Config{Framework: suite.Pytest, Collect: true, Paths: []string{"."}, Args: []string{"-o", "parametrize_long_str_id_strategy=" + strategy}}
+			for _, l := range b.run(t, b.attempt(t, tree, conf)).collected {
+				all = append(all, strings.TrimPrefix(l.ID, "test_a.py::test_it"))
+			}
+			return all
+		}
+		first, second := ids(), ids()
+		if want := []string{"[" + short + "]", "[b" + short + "]", "[word]", `[\xff]`}; len(first) != 5 || !slices.Equal(first[:4], want) || !slices.Equal(first, second) {
+			t.Errorf("%s: %q, then %q", strategy, first, second)
+		}
 	}
 }
 

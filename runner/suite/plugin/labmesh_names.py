@@ -1,5 +1,6 @@
 """Gives what pytest collects names that are the same on every worker."""
 import os
+import sys
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -47,6 +48,32 @@ def places_of(plan: dict, here: str) -> "list[tuple[str, str]]":
     """The directories that are others in each run, and what ids call them. Each comes before those that hold it."""
     above = [(os.path.normpath(os.path.join(here, up)), up) for up in ("..", "../..", "../../..")]
     return [(here, "."), (plan["temp"], "$TMPDIR")] + above
+
+
+def without(places: "list[tuple[str, str]]", text: str) -> str:
+    for at, word in places:
+        text = text.replace(at + "/", "" if word == "." else word + "/").replace(at, word)
+    return text
+
+
+def measure_without(places: "list[tuple[str, str]]") -> None:
+    """Pytest 9.2 numbers or hashes a parameter above 100 characters. Where the copy of the suite lies is not to count for that."""
+    maker: Any = getattr(sys.modules.get("_pytest.python"), "IdMaker", None)
+    plain = getattr(maker, "_apply_long_str_strategy", None)
+    if plain is None or not hasattr(maker, "_idval_from_value"):
+        return
+
+    def name_of(self: "Any", value: "str | bytes", *more: object, **named: object) -> object:
+        __tracebackhide__ = True
+        text = str.__str__(value) if isinstance(value, str) else bytes.decode(value, "latin-1")  # no method of a subclass runs
+        short = without(places, text)
+        if short == text:
+            return plain(self, value, *more, **named)
+        free = short if isinstance(value, str) else short.encode("latin-1")
+        name = plain(self, free, *more, **named)
+        return self._idval_from_value(value) if name == self._idval_from_value(free) else name
+
+    maker._apply_long_str_strategy = name_of
 
 
 def only(name: str, seen: "dict[str, int]") -> str:

@@ -33,7 +33,7 @@ if __name__ == "__main__":  # children that are spawned import this file too
     keep_ours()
 from labmesh_capture import CAPTURE_MAX, bound_capture, name_capture
 from labmesh_exit import leave, note_threads
-from labmesh_names import Names, only, places_of, rename
+from labmesh_names import Names, measure_without, only, places_of, rename, without
 from labmesh_order import Order, tear_down
 from labmesh_progress import gather_dots
 from labmesh_reports import final, judge, properties, reason, sections, subtest
@@ -594,9 +594,7 @@ def settle_names(items, plugin, File):
                 items[at]._initrequest()
         seen.add(id(item))
     for item in items:
-        name = plugin.naming.of(item.nodeid, item.getparent(File))
-        for at, word in places:
-            name = name.replace(at + "/", "" if word == "." else word + "/").replace(at, word)
+        name = without(places, plugin.naming.of(item.nodeid, item.getparent(File)))
         rename(item, only(item.nodeid, names))
         plugin.ids[item.nodeid] = plugin.helpers.short_id(only(name, ids))
 
@@ -694,6 +692,7 @@ def main():
     events.write("modules", modules=machine.modules(helpers.here))
     import pytest
 
+    measure_without(places_of(plan, helpers.here))
     bound_capture()
     name_capture(plan["stack"])
     keep_rewritten(plan["compiled"])
