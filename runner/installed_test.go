@@ -54,6 +54,30 @@ func TestAProjectIsInstalledAsAtHome(t *testing.T) {
 	}
 }
 
+// TestADistributionSaysWhatItHasAndWhereItCameFrom. By that pytest 9.2 rewrites the asserts of a plugin.
+func TestADistributionSaysWhatItHasAndWhereItCameFrom(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	tree := map[string]string{"a é/mine/__init__.py": "", "a é/mine/plugin.py": "def same(a, b): assert a == b\n", "test_a.py": `
+import importlib.metadata as m, json, pathlib, pytest, mine.plugin
+def test_rewritten():
+    with pytest.raises(AssertionError, match="1 == 2" if pytest.version_tuple >= (9, 2) else None): mine.plugin.same(1, 2)
+def test_modules(): assert m.distribution("copied").read_text("top_level.txt").split() == ["a", "b"]
+@pytest.mark.parametrize("name, info", [("plugin", {"editable": True}), ("dev", {"editable": True}), ("copied", {})])
+def test_origin(name, info):
+    assert json.loads(m.distribution(name).read_text("direct_url.json")) == {"url": pathlib.Path("a é").resolve().as_uri(), "dir_info": info}
+`}
+	b := newBed(t)
+	a := b.attempt(t, tree, suite.Config{Framework: suite.Pytest, Paths: ids("test_a.py"), Share: &suite.Share{Parts: 1}})
+	a.Task.Spec.Env = map[string]string{"PYTHONPATH": "a é", "MESH_TEST_INSTALLED": `{"distributions": [
+		{"name": "plugin", "version": "1", "metadata": "Name: plugin\nVersion: 1\n", "entry_points": "[pytest11]\nmine = mine.plugin\n", "from": "a é"},
+		{"name": "dev", "version": "1", "metadata": "Name: dev\nVersion: 1\n", "entry_points": "", "from": "a é", "editable": true},
+		{"name": "copied", "version": "1", "metadata": "Name: copied\nVersion: 1\n", "entry_points": "", "from": "a é", "top_level": ["a", "b"]}]}`}
+	if c := b.run(t, a); c.result.Passed != 5 {
+		t.Errorf("%+v", c.cases)
+	}
+}
+
 const findsBoth = `
 import os, subprocess, sys, unittest
 import calendar, mine, space.part, theirs

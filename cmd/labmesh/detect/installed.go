@@ -11,8 +11,11 @@ import (
 	"strings"
 )
 
-// distributionBytesMax bounds what is taken of each file of a distribution.
-const distributionBytesMax = 64 << 10
+// Limits on what is taken of a distribution.
+const (
+	distributionBytesMax = 64 << 10 // of each file
+	topLevelMax          = 20
+)
 
 // Installed is what an installation adds to the sources of a project.
 type Installed struct {
@@ -31,8 +34,17 @@ type Distribution struct {
 	EntryPoints string `json:"entry_points"`
 	// Scripts are the files of the root that the installation has copied to the PATH.
 	Scripts []string `json:"scripts,omitempty"`
+	// TopLevel are its outermost modules and packages.
+	TopLevel []string `json:"top_level,omitempty"`
+	Origin
 	// Compiled says that it has modules or programs that were compiled outside of its sources.
 	Compiled bool `json:"-"`
+}
+
+// Origin is what PEP 610 has recorded of an installation.
+type Origin struct {
+	From     string `json:"from,omitempty"` // a directory, as seen from the root
+	Editable bool   `json:"editable,omitempty"`
 }
 
 var (
@@ -41,6 +53,8 @@ var (
 	plainWord = regexp.MustCompile(`^\w[\w.+!-]*$`)
 	// onPath matches the programs in the list of installed files.
 	onPath = regexp.MustCompile(`(?m)^(?:\.\./)+bin/(\w[\w.+-]*),`)
+	// inTopLevel matches there a file of Python, and the outermost part of its name.
+	inTopLevel = regexp.MustCompile(`(?m)^(\w+)(?:/[^,\n]*)?\.py,`)
 	// compiledFile matches there a compiled module, or the import hook by which meson-python and scikit-build-core bring such.
 	compiledFile = regexp.MustCompile(`(?m)\.so,|^_(?:[^\W_]\w*_)?editable\w*\.py,`)
 	// fileWord matches what may be a path in the configuration of a project.
@@ -56,11 +70,11 @@ func installedFrom(root string, tests, path []string) (all []Distribution) {
 		for _, e := range entries {
 			at := filepath.Join(dir, e.Name())
 			var d Distribution
-			if from := cameFrom(at, root, tests); from != "" {
-				d = readDistribution(at, "METADATA")
-				d.Scripts, d.Compiled = scriptsOf(at, root, from), isCompiled(at)
+			if origin := cameFrom(at, root, tests); origin.From != "" {
+				d = readDistribution(at, "METADATA", origin)
+				d.Scripts, d.Compiled = scriptsOf(at, root, filepath.Join(root, origin.From)), isCompiled(at)
 			} else if filepath.Ext(at) == ".egg-info" && isSource(root, dir) {
-				d = readDistribution(at, "PKG-INFO")
+				d = readDistribution(at, "PKG-INFO", Origin{})
 			}
 			if plainWord.MatchString(d.Name) && plainWord.MatchString(d.Version) && !slices.ContainsFunc(all, func(o Distribution) bool { return o.Name == d.Name }) {
 				all = append(all, d)
@@ -110,25 +124,26 @@ func withParents(path []string, known map[string]string, root, here string) (mor
 	return more, linked
 }
 
-// cameFrom is the directory that a distribution was installed from, by what PEP 610 has recorded; "" unless workers have it on their path.
-func cameFrom(info, root string, tests []string) string {
+// cameFrom is where a distribution was installed from; zero unless workers have that on their path.
+func cameFrom(info, root string, tests []string) Origin {
 	var origin struct {
 		URL string
 		Dir struct{ Editable bool } `json:"dir_info"`
 	}
 	if filepath.Ext(info) != ".dist-info" || json.Unmarshal([]byte(headOf(info, "direct_url.json")), &origin) != nil {
-		return ""
+		return Origin{}
 	}
 	from, err := url.Parse(origin.URL)
 	if err != nil || from.Scheme != "file" {
-		return ""
+		return Origin{}
 	}
 	dir, err := filepath.EvalSymlinks(from.Path)
 	holds := func(test string) bool { return isSource(dir, filepath.Join(root, strings.Split(test, "::")[0])) }
 	if err == nil && isSource(root, dir) && (origin.Dir.Editable || slices.ContainsFunc(tests, holds)) {
-		return dir
+		rel, _ := filepath.Rel(root, dir) // it is in there
+		return Origin{filepath.ToSlash(rel), origin.Dir.Editable}
 	}
-	return ""
+	return Origin{}
 }
 
 // scriptsOf are the sources of the programs that were installed from a project, as seen from root. An installation does not say where
@@ -165,8 +180,19 @@ func isSource(root, dir string) bool {
 	return err == nil && filepath.IsAbs(dir) && filepath.IsLocal(rel) && !ofPython.MatchString(filepath.ToSlash(rel))
 }
 
-func readDistribution(info, file string) Distribution {
-	d := Distribution{EntryPoints: headOf(info, "entry_points.txt")}
+// topLevelOf are the outermost modules of a distribution. The files of an editable one are not those of its project.
+func topLevelOf(info string, editable bool) (names []string) {
+	if names = append(names, strings.Fields(headOf(info, "top_level.txt"))...); len(names) == 0 && !editable {
+		for _, m := range inTopLevel.FindAllStringSubmatch(headOf(info, "RECORD"), -1) {
+			names = append(names, m[1])
+		}
+	}
+	names = slices.Compact(slices.DeleteFunc(names, func(name string) bool { return !plainWord.MatchString(name) }))
+	return names[:min(len(names), topLevelMax)]
+}
+
+func readDistribution(info, file string, origin Origin) Distribution {
+	d := Distribution{EntryPoints: headOf(info, "entry_points.txt"), TopLevel: topLevelOf(info, origin.Editable), Origin: origin}
 	fields, _, _ := strings.Cut(headOf(info, file), "\n\n")
 	for _, m := range field.FindAllStringSubmatch(fields+"\n", -1) {
 		switch d.Metadata += m[0]; m[1] {

@@ -20,12 +20,14 @@ func TestDistributionsOfTheProjectAreFound(t *testing.T) {
 		"a b/libs/one/bin/globbed":                        "#!python",
 		"a b/libs/one/dev/__init__.py":                    "",
 		"a b/src/old.egg-info/PKG-INFO":                   "Name: old\r\nVersion: 2\r\n",
+		"a b/src/old.egg-info/top_level.txt":              "old\n../up\n",
 		"a b/env/lib/python3.12/pip.egg-info/PKG-INFO":    "Name: pip\nVersion: 3\n",
 		"a b/src/evil.egg-info/PKG-INFO":                  "Name: evil\nVersion: ../1\n",
 		"a b/elsewhere/not-on-the-path.egg-info/PKG-INFO": "Name: stale\nVersion: 1\n",
 	}), "a b")
 	files := map[string]string{"dev-1.dist-info/entry_points.txt": "[pytest11]\n", "index-1.dist-info/METADATA": "Name: index\nVersion: 1\n"}
-	files["dev-1.dist-info/RECORD"] = "../../../bin/dev,,\r\n../../../bin/globbed,,\r\n../../../bin/run.sh,,\r\n"
+	files["dev-1.dist-info/RECORD"] = "../../../bin/dev,,\r\n../../../bin/globbed,,\r\n../../../bin/run.sh,,\r\n_dev_hook.py,,\r\n"
+	files["whole-1.dist-info/RECORD"] = "a/__init__.py,,\na/in/c.py,,\nb.py,,\ndata/d.txt,,\n../../../bin/e.py,,\n"
 	for _, d := range []struct {
 		name, from string
 		editable   bool
@@ -35,9 +37,9 @@ func TestDistributionsOfTheProjectAreFound(t *testing.T) {
 		files[d.name+"-1.dist-info/METADATA"] = "Name: " + d.name + "\nClassifier: long\nVersion: 1\n\nName: in the description\n"
 	}
 	want := []Distribution{
-		{"dev", "1", "Name: dev\nVersion: 1\n", "[pytest11]\n", []string{"libs/one/bin/globbed", "libs/one/tools/run.sh"}, false},
-		{"whole", "1", "Name: whole\nVersion: 1\n", "", nil, false},
-		{"old", "2", "Name: old\nVersion: 2\n", "", nil, false},
+		{"dev", "1", "Name: dev\nVersion: 1\n", "[pytest11]\n", []string{"libs/one/bin/globbed", "libs/one/tools/run.sh"}, nil, Origin{"libs/one", true}, false},
+		{"whole", "1", "Name: whole\nVersion: 1\n", "", nil, []string{"a", "b"}, Origin{"app", false}, false},
+		{"old", "2", "Name: old\nVersion: 2\n", "", nil, []string{"old"}, Origin{}, false},
 	}
 	if got := installedFrom(root, []string{"app/test_a.py::A"}, []string{tree(t, files), filepath.Join(root, "src"), filepath.Join(root, "env/lib/python3.12")}); !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v", got)

@@ -84,6 +84,19 @@ def programs(distribution: dict, path: list) -> dict:
     return made
 
 
+def metadata(distribution: dict) -> "dict[str, str]":
+    """What the files of its .dist-info hold. A plugin is always editable: else pytest needs a list of its files to rewrite its asserts."""
+    files = {"METADATA": distribution["metadata"], "entry_points.txt": distribution["entry_points"]}
+    if "top_level" in distribution:
+        files["top_level.txt"] = "".join(name + "\n" for name in distribution["top_level"])
+    editable = distribution.get("editable") or "[pytest11]" in distribution["entry_points"]
+    if editable or "from" in distribution:
+        source = os.fsencode(os.path.normpath(os.path.join(here, distribution.get("from", "."))))
+        url = "file://" + re.sub(rb"[^\w/.~-]", lambda sign: b"%%%02X" % ord(sign[0]), source).decode()  # urllib takes long to import
+        files["direct_url.json"] = json.dumps({"url": url, "dir_info": {"editable": True} if editable else {}})
+    return files
+
+
 def put_first(variable: str, directory: str) -> None:
     os.environ[variable] = os.pathsep.join(filter(None, (directory, os.environ.get(variable))))
 
@@ -206,8 +219,8 @@ def install(plan: dict) -> None:
     join_namespaces(searched)
     for d in lacking:
         info = os.path.join(site, "%s-%s.dist-info" % (normal(d["name"]), os.path.basename(d["version"])))
-        write(os.path.join(info, "METADATA"), d["metadata"].encode())
-        write(os.path.join(info, "entry_points.txt"), d["entry_points"].encode())
+        for name, text in metadata(d).items():
+            write(os.path.join(info, name), text.encode())
         for name, content in programs(d, path).items():
             write(os.path.join(site, "bin", name), content, 0o755)
     stand_ins = take_from(here, searched)
