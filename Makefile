@@ -73,9 +73,13 @@ test-packages: packages ## install, run, upgrade and remove the packages on fres
 	@scripts/needs test-packages
 	packaging/test dist
 
-fmt:
-	@unformatted=$$(gofmt -l .); \
-	if [ -n "$$unformatted" ]; then echo "gofmt -w these:"; echo "$$unformatted"; exit 1; fi
+fmt: # each version of gofmt aligns a little otherwise: that of go.mod counts
+	@unformatted=$$(gofmt -l .) ours=go$$(sed -nE 's/^go ([0-9]+\.[0-9]+).*/\1/p' go.mod); \
+	if [ -z "$$unformatted" ]; then exit; fi; \
+	case $$($(GO) env GOVERSION) in \
+	"$$ours".*) echo "gofmt -w these:"; echo "$$unformatted"; exit 1 ;; \
+	*) echo "this gofmt would change these, but that of $$ours counts:" $$unformatted ;; \
+	esac
 
 vet:
 	$(GO) vet $(VETFLAGS) ./...

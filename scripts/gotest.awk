@@ -13,7 +13,10 @@ function field(name,   at, rest, i, c) {
 	at = index($0, "\"" name "\":\"")
 	if (at == 0) return ""
 	rest = substr($0, at + length(name) + 4)
-	if (name == "Output") return substr(rest, 1, length(rest) - 2) # it is the last
+	if (name == "Output") { # it is the last, but for its type from Go 1.27 on
+		sub(/"(,"OutputType":"[a-z-]*")?\}$/, "", rest)
+		return rest
+	}
 	return substr(rest, 1, index(rest, "\"") - 1)
 }
 
