@@ -176,6 +176,8 @@ type InterruptError struct {
 	Why    error
 	Signal syscall.Signal
 	Within time.Duration // in place of its grace
+	// Before, unless nil, is called first. It may send signals that the program outlives, and wait a moment for what they do.
+	Before func(send func(syscall.Signal))
 }
 
 func (e InterruptError) Error() string { return e.Why.Error() }
@@ -185,10 +187,12 @@ func (e InterruptError) Unwrap() error { return e.Why }
 // have a Grace of its own, which is then kept if it is shorter.
 func (p *program) stop(ctx context.Context) {
 	asks, grace := p.asks, p.grace
-	if interrupt, ok := errors.AsType[InterruptError](context.Cause(ctx)); ok {
-		asks, grace = interrupt.Signal, interrupt.Within
-	}
 	p.rouse()
+	if interrupt, ok := errors.AsType[InterruptError](context.Cause(ctx)); ok {
+		if asks, grace = interrupt.Signal, interrupt.Within; interrupt.Before != nil {
+			interrupt.Before(func(sig syscall.Signal) { p.signalGroup(sig) })
+		}
+	}
 	if !p.signalGroup(asks) {
 		return
 	}

@@ -136,3 +136,43 @@ class T(unittest.TestCase):
 		c.want(t, cases[1], labmesh.TestTimeout, "line 10 in test_hangs\n")
 	}
 }
+
+// TestATimeoutAddsNoThread: Python 3.12 warns of a fork beside one, and a child that ends as Python does would wait for it.
+func TestATimeoutAddsNoThread(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	tree := map[string]string{"test_a.py": `import ctypes, glob, os, unittest
+threads = glob.glob("/proc/self/task/*")
+class T(unittest.TestCase):
+    def test_it(self):
+        self.assertEqual(glob.glob("/proc/self/task/*"), threads)
+        child = os.fork()
+        if not child: ctypes.pythonapi.Py_Exit(0)
+        self.assertEqual(os.waitpid(child, 0)[1], 0)
+`}
+	for _, f := range []suite.Framework{suite.Pytest, suite.Unittest} {
+		runChunk(t, tree, suite.Config{Framework: f, Cases: ids("test_a.py::T::test_it"), CaseTimeout: 30}).want(t, "test_a.py::T::test_it", labmesh.TestPassed, "")
+	}
+}
+
+// TestALateTestHasItsOwnStack, not that of a child, and stays late where the signal for that wakes it.
+func TestALateTestHasItsOwnStack(t *testing.T) {
+	t.Parallel()
+	needPytest(t)
+	tree := map[string]string{"test_a.py": `import ctypes, os, time, unittest
+def in_child(): time.sleep(600)
+class T(unittest.TestCase):
+    def test_1(self):
+        if not os.fork(): in_child()
+        ctypes.CDLL(None).sleep(600)
+    def test_2(self): pass
+`}
+	for _, f := range []suite.Framework{suite.Pytest, suite.Unittest} {
+		c := runChunk(t, tree, suite.Config{Framework: f, Cases: ids("test_a.py::T::test_1 test_a.py::T::test_2"), CaseTimeout: 2})
+		c.want(t, "test_a.py::T::test_1", labmesh.TestTimeout, "line 6 in test_1")
+		c.want(t, "test_a.py::T::test_2", labmesh.TestPassed, "")
+		if said := c.cases["test_a.py::T::test_1"].Message; strings.Contains(said, "in_child") {
+			t.Errorf("%s: %s", f, said)
+		}
+	}
+}

@@ -15,6 +15,9 @@ const (
 	SIGCONT = syscall.SIGCONT
 )
 
+// SIGURG does nothing to a process that has not asked for it.
+const SIGURG = syscall.SIGURG
+
 // Credential is a user whom a program runs as.
 type Credential = syscall.Credential
 

@@ -10,10 +10,11 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// Windows has no signals that pause and resume a process: [Group.Signal] ignores these.
+// Windows has no signals that pause and resume a process, or that it outlives: [Group.Signal] ignores these.
 const (
 	SIGSTOP = syscall.Signal(19)
 	SIGCONT = syscall.Signal(18)
+	SIGURG  = syscall.Signal(23)
 )
 
 // exitKilled is the exit code of processes that are killed, as a Unix shell reports it.

@@ -24,8 +24,7 @@ const (
 	endMax         = 10 * time.Second       // for an interpreter that has said that it is done to come to its exit handlers
 	handlersMax    = 2 * time.Minute        // for these, where tests have no timeout
 	tearDownMax    = 10 * time.Second       // for one that is cancelled to tear down what its tests had
-	stackDelay     = 200 * time.Millisecond // after a timeout, for the stacks to be written
-	stackDelayMax  = 2 * time.Second        // on a machine that is very busy
+	overdueAfter   = 200 * time.Millisecond // beyond a timeout: a timer of the suite that is as long comes first
 )
 
 // tailer reads the lines of a file that grows.
@@ -200,6 +199,9 @@ func (c *chunk) supervise(ctx context.Context, l *launched, path string, w watch
 func killing(w watcher) error {
 	if r, ok := w.(*goRun); ok && r.now().late != nil && r.now().built {
 		return errQuit
+	}
+	if s, ok := w.(*session); ok && s.late != "" {
+		return withStacks(s.plan.Stack)
 	}
 	return errKilled
 }

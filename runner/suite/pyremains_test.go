@@ -2,6 +2,7 @@ package suite
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,4 +27,14 @@ func TestFailuresWithoutOutputAreWaitedForOnceInALook(t *testing.T) {
 			t.Errorf("%d verdicts in %s of virtual time", len(*cases), took)
 		}
 	})
+}
+
+func TestTheStackOfAPythonWithoutTheGILComesBeforeThatOfC(t *testing.T) {
+	t.Parallel()
+	c, _ := quietIn(t, t.TempDir(), Config{Framework: Pytest})
+	got := newPyChunk(c).stacks("Fatal Python error: Aborted\n\n<Cannot show all threads while the GIL is disabled>\nStack (most recent call first):\n" +
+		"  File \"a.py\", line 4 in f\n\nCurrent thread's C stack trace (most recent call first):\n  Binary file \"python3\", at +0x1\n")
+	if want := "Fatal Python error: Aborted\n\nCurrent thread 0x0 (most recent call first):\n  File \"a.py\", line 4 in f\n\nCurrent thread's C"; !strings.HasPrefix(got, want) {
+		t.Error(got)
+	}
 }

@@ -7,15 +7,50 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
+	"time"
+
+	"github.com/labmesh/labmesh/internal/portable"
+	"github.com/labmesh/labmesh/process"
 )
 
 // Bytes that a message has of the stacks of an interpreter, and of one.
 const stacksKept, stackKept = 3000, 2200
 
+// soleStack begins that of the thread which has crashed, in a Python without the GIL.
+const soleStack = "<Cannot show all threads while the GIL is disabled>\nStack (most recent call first):"
+
 var (
 	dumpBegins     = regexp.MustCompile(`(?m)^(?:Timeout \(.*\)!|Fatal Python error: .*)\n+`)
 	frameworkFrame = regexp.MustCompile(`(?m)^.*(?:/_pytest/|/pluggy/|/` + ownDir + `/|<labmesh_hook>).*\n`)
 )
+
+// withStacks is the cause that ends an interpreter once it has written its stacks to a file, as it does on SIGURG. A timer for that
+// would be a thread, beside which tests cannot fork as they do alone.
+func withStacks(file string) error {
+	const every, within = 20 * time.Millisecond, 2 * time.Second // on a machine that is very busy
+	size := func() int64 {
+		if info, err := os.Stat(file); err == nil {
+			return info.Size()
+		}
+		return 0
+	}
+	return process.InterruptError{Why: errKilled, Signal: syscall.SIGTERM, Within: grace, Before: func(send func(syscall.Signal)) {
+		before := size()
+		send(portable.SIGURG)
+		tick := time.NewTicker(every)
+		defer tick.Stop()
+		last := before
+		for range within / every {
+			<-tick.C
+			now := size()
+			if now > before && now == last {
+				return
+			}
+			last = now
+		}
+	}}
+}
 
 // stackText is what faulthandler wrote, as a message has it.
 func (c *pyChunk) stackText(file string) string {
@@ -39,6 +74,7 @@ func (c *pyChunk) stacks(text string) string {
 		last := dumps[len(dumps)-1]
 		head, text = text[last[0]:last[1]], text[last[1]:]
 	}
+	text = strings.Replace(text, soleStack, "Current thread 0x0 (most recent call first):", 1)
 	threads := strings.Split(strings.TrimSpace(text), "\n\n")
 	main := ""
 	for _, stack := range threads { // the newest thread is first
@@ -48,7 +84,7 @@ func (c *pyChunk) stacks(text string) string {
 	}
 	rank := func(stack string) int {
 		switch {
-		case strings.HasPrefix(stack, "Current thread"):
+		case strings.HasPrefix(stack, "Current thread"): // its stack of C follows
 			return 0
 		case frameworkFrame.MatchString(stack + "\n"):
 			return 1

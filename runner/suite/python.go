@@ -33,7 +33,7 @@ type plan struct {
 	Cases      []string `json:"cases,omitempty"`
 	Places     places   `json:"places,omitempty"` // of Cases that may have other names in this interpreter
 	Share      *Share   `json:"share,omitempty"`
-	Timeout    float64  `json:"timeout,omitempty"` // seconds until the stacks of a test are written
+	Timeout    float64  `json:"timeout,omitempty"` // seconds that a test may take
 	FailFast   bool     `json:"fail_fast,omitempty"`
 	Quarantine []string `json:"quarantine,omitempty"`
 	Fatal      []string `json:"fatal,omitempty"` // keys of set-ups that are not to be tried again
@@ -203,6 +203,7 @@ func (c *pyChunk) interpret(ctx context.Context, n int, p plan, s *session) (pro
 		return process.Exit{}, fmt.Errorf("write the plan of the tests: %w", err)
 	}
 	s.plan = p
+	defer s.timedOut()
 	return c.supervise(ctx, c.launch(context.WithoutCancel(ctx), c.interpreter(n)), p.Events, s) // which says how it is to end
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -97,8 +96,9 @@ type session struct {
 	from      int64     // where its output begins in the log
 	seen      int64     // how much was in the log at the last look
 	output    testOutput
-	late      string // ran past its timeout
-	cancelled bool   // it was interrupted from here: how tests end after that says nothing of them
+	late      string  // ran past its timeout
+	lateLeft  remains // what that had printed by then
+	cancelled bool    // it was interrupted from here: how tests end after that says nothing of them
 	interrupt string
 	well      bool // the test that ended the session said that all is well
 	ended     int  // verdicts
@@ -144,6 +144,9 @@ func (s *session) line(line []byte) {
 	var e event
 	if json.Unmarshal(line, &e) != nil {
 		return // not ours
+	}
+	if s.late != "" {
+		return // the signal that asks for its stacks may wake it
 	}
 	s.c.followLock(e.Kind)
 	if s.c.followPort(e.Kind); s.c.turn.clashed {
@@ -221,8 +224,7 @@ func (s *session) line(line []byte) {
 		s.end(e)
 	case kindTimeout:
 		if s.running == e.ID && s.cases[e.ID] {
-			s.late, s.running = e.ID, ""
-			s.say(e.ID, labmesh.TestTimeout, s.c.conf.CaseTimeout, fmt.Sprintf("it ran past its timeout of %g s\n%s", s.c.conf.CaseTimeout, s.output.remains(s.plan.Stack).where(s.shared.down)))
+			s.late, s.running, s.lateLeft = e.ID, "", s.output.remains(s.plan.Stack)
 		}
 	case kindWarning:
 		s.c.warn(e.Text)
@@ -267,7 +269,7 @@ func (s *session) end(e event) {
 	if s.running == e.ID {
 		s.running = ""
 	}
-	if s.late != "" || s.cancelled {
+	if s.cancelled {
 		return
 	}
 	switch e.Verdict {
@@ -339,7 +341,7 @@ func (s *session) look(now time.Time) (kill bool) {
 	case s.running == "" || s.waits() || s.cancelled:
 	case s.since.IsZero():
 		s.since = now
-	case s.c.conf.CaseTimeout > 0 && !s.told && s.overdue(now):
+	case s.c.conf.CaseTimeout > 0 && !s.told && now.Sub(s.since) >= caseTimeout(&s.c.conf)+overdueAfter:
 		data, err := json.Marshal(map[string]string{"e": kindTimeout, "id": s.running})
 		s.told = err == nil && s.c.appendLine(s.plan.Events, data) == nil // its turn comes with the next look
 	}
@@ -352,17 +354,6 @@ func (s *session) cancel(l *launched, why error) {
 		s.cancelled = true
 		l.interrupt(why)
 	}
-}
-
-// overdue reports whether the test at hand is to be ended. It gives the
-// interpreter a moment to write where the test is.
-func (s *session) overdue(now time.Time) bool {
-	over := now.Sub(s.since) - caseTimeout(&s.c.conf)
-	if over < stackDelay {
-		return false
-	}
-	info, err := os.Stat(s.plan.Stack)
-	return over > stackDelayMax || err == nil && info.Size() > 0
 }
 
 // diskFull is why an interpreter that did not come to its end could not say so:

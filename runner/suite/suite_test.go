@@ -205,6 +205,7 @@ func FuzzEvents(f *testing.F) {
 			if framework == Go {
 				g.conclude(process.Exit{Code: 1}, nil)
 			} else {
+				py.timedOut()
 				py.conclude(process.Exit{Code: 1}, nil)
 			}
 			seen := map[string]bool{}

@@ -345,28 +345,17 @@ def open_stack(plan: dict) -> int:
     return os.open(plan["stack"], os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o666)
 
 
-def watch(stack, seconds):
-    """Have the stacks of all threads written when seconds have passed."""
-    if not seconds:
+def dump_when_late(plan: dict, stack: int) -> None:
+    """Has the signal that comes before the end of a test that ran past its timeout write the stacks of all threads; see pystacks.go."""
+    if not plan.get("timeout"):
         return
-    try:
+    with contextlib.suppress(Exception):  # the timeout holds without
         import faulthandler
+        from _signal import SIGURG
+        from functools import partial
 
-        faulthandler.dump_traceback_later(seconds, file=stack)
-    except Exception:
-        pass
-
-
-def unwatch(seconds: "float | None") -> None:
-    """Takes back what watch has asked for. Without seconds the timer is the suite's: there is only one."""
-    if not seconds:
-        return
-    try:
-        import faulthandler
-
-        faulthandler.cancel_dump_traceback_later()
-    except Exception:
-        pass
+        faulthandler.register(SIGURG, file=stack)
+        os.register_at_fork(after_in_child=partial(faulthandler.unregister, SIGURG))  # all of the group get it
 
 
 def dump_on_crash(stack: int, first: bool = False) -> None:

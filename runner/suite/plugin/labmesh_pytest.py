@@ -58,6 +58,7 @@ class Plugin:
         self.plan = plan
         self.events = events
         self.stack = helpers.open_stack(plan)
+        helpers.dump_when_late(plan, self.stack)
         self.reports = []  # of the test at hand
         self.earlier = 0  # how many of them are failures in tries before its last
         self.beside, self.unannounced = {}, {}  # and of those that a plugin runs itself, perhaps several at once: with a start, and without
@@ -230,7 +231,6 @@ class Plugin:
 
     def start(self, nodeid: str) -> None:
         self.events.write("start", **self.run_of(nodeid))
-        self.helpers.watch(self.stack, self.plan.get("timeout"))
         self.watch.skip()
 
     def pytest_runtest_logreport(self, report):
@@ -251,7 +251,6 @@ class Plugin:
             self.pytest_runtest_logfinish(report.nodeid, None)
 
     def pytest_runtest_logfinish(self, nodeid, location):
-        self.helpers.unwatch(self.plan.get("timeout"))
         if self.at_hand(nodeid) and nodeid not in self.beside:
             cut_off = sys.exc_info()[1] is not None  # pytest 10 says this also while pytest.exit or the like ends the session
             self.finished = None if cut_off else self.run_of(nodeid)
@@ -356,7 +355,6 @@ class Plugin:
 
         for needed in self.needs.before(item):
             self.events.write("start", id=self.id_of(item))
-            self.helpers.watch(self.stack, self.plan.get("timeout"))
             self.aside = True
             try:
                 tear_down(item.session, needed)  # what stays up for the test may not be for this one
@@ -365,7 +363,6 @@ class Plugin:
                     self.unmet = "\nran before it, and failed here: %s\n%s" % (self.id_of(needed), text)
             finally:
                 self.aside = False
-                self.helpers.unwatch(self.plan.get("timeout"))
 
     def show(self, report):
         """Prints a failure when it happens: at the end may be too late."""

@@ -52,7 +52,6 @@ class Result(unittest.TextTestResult):
         verdict, texts, _ = self.ended[name]
         if self.going.get(name, get_ident()) != get_ident() and verdict not in ("failed", "error"):
             return  # it ends when it stops
-        helpers.unwatch(self.plan.get("timeout"))
         if verdict in ("failed", "error") and self.ran and self.wrong() == self.before:
             verdict, texts = "passed", []  # its own run has taken the failure back, as after another try
         if verdict == "passed" and self.wrong() > self.before:  # its own run may have copied that from another result
@@ -98,7 +97,6 @@ class Result(unittest.TextTestResult):
         """What happens from here on is for that test."""
         self.host = None
         self.events.write("start", **self.run_of(name))
-        helpers.watch(self.stack, self.plan.get("timeout"))
 
     def entry_of(self, test: object) -> "Entry | None":
         """That of a test which was collected, or taken in."""

@@ -218,7 +218,9 @@ def clean_up(result: Result) -> None:
 def main():
     plan = helpers.load_plan()
     as_unittest()
-    helpers.dump_on_crash(helpers.open_stack(plan), first=True)
+    stack = helpers.open_stack(plan)
+    helpers.dump_on_crash(stack, first=True)
+    helpers.dump_when_late(plan, stack)
     install(plan)
     keep_compiled(plan["compiled"])
     events = helpers.Events(plan["events"], watch_ports)
