@@ -15,7 +15,7 @@ import (
 // field, where [json.Marshal] would put other characters in its place.
 func Encode(v any) ([]byte, error) {
 	data, err := json.Marshal(v)
-	if err != nil || !bytes.Contains(data, []byte(`\ufffd`)) { // which it writes for nothing else
+	if err != nil || !bytes.Contains(data, []byte(`\ufffd`)) && !bytes.Contains(data, []byte("\ufffd")) { // Go 1.27 writes the latter for it
 		return data, err
 	}
 	if field, text := notText(reflect.ValueOf(v)); text != "" {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -105,7 +106,7 @@ func validateConfig(s *labmesh.Spec) *labmesh.Error {
 	var c bench.Config
 	var wrong *json.UnmarshalTypeError
 	if errors.As(json.Unmarshal(s.Config, &c), &wrong) {
-		return taskconfig.WrongType(strings.TrimSuffix("config."+wrong.Field, "."), wrong)
+		return taskconfig.WrongType(strings.TrimSuffix("config."+taskconfig.FieldOf(reflect.TypeOf(c), wrong), "."), wrong)
 	}
 	if e := bench.CheckFields(s.Config); e != nil {
 		return e

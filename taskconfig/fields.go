@@ -16,6 +16,40 @@ func WrongType(field string, e *json.UnmarshalTypeError) *labmesh.Error {
 	return labmesh.RefuseField(field, "%s: it should be %s, not %s", field, typeWord(e.Type), e.Value)
 }
 
+// FieldOf is the field of a t that holds JSON of another type than it should. From Go 1.27 on the decoder also names the index or
+// the key within that, which refusals do not have.
+func FieldOf(t reflect.Type, e *json.UnmarshalTypeError) string {
+	var kept []string
+	for part := range strings.SplitSeq(e.Field, ".") {
+		for t != nil && t.Kind() == reflect.Pointer {
+			t = t.Elem()
+		}
+		if t != nil && t.Kind() == reflect.Map && t.Elem().Kind() != reflect.Struct {
+			break
+		}
+		if t != nil && t.Kind() == reflect.Slice {
+			if t = t.Elem(); strings.Trim(part, "0123456789") == "" {
+				continue
+			}
+		}
+		kept, t = append(kept, part), typeOfField(t, part)
+	}
+	return strings.Join(kept, ".")
+}
+
+// typeOfField is nil where t has no field that JSON calls so.
+func typeOfField(t reflect.Type, name string) reflect.Type {
+	if t == nil || t.Kind() != reflect.Struct {
+		return nil
+	}
+	for _, f := range reflect.VisibleFields(t) {
+		if tag, _, _ := strings.Cut(f.Tag.Get("json"), ","); strings.EqualFold(tag, name) {
+			return f.Type
+		}
+	}
+	return nil
+}
+
 // typeWord is what JSON calls values of type t, with its article.
 func typeWord(t reflect.Type) string {
 	switch t.Kind() {

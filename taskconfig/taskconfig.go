@@ -84,7 +84,7 @@ func parse[C any](config json.RawMessage, strict bool, check func(*C) *labmesh.E
 	}
 	var wrong *json.UnmarshalTypeError
 	if errors.As(err, &wrong) {
-		return c, WrongType(strings.TrimSuffix("config."+wrong.Field, "."), wrong)
+		return c, WrongType(strings.TrimSuffix("config."+FieldOf(reflect.TypeFor[C](), wrong), "."), wrong)
 	}
 	if name, ok := strings.CutPrefix(err.Error(), "json: unknown field "); ok {
 		field, known := Unknown(strings.Trim(name, `"`), config, reflect.TypeFor[C]())

@@ -151,7 +151,7 @@ func decodeTasks(d *json.Decoder, body []byte, limit int) ([]labmesh.Spec, error
 	}
 	const likelyBytes = 128 // a short task; the list grows where tasks are shorter
 	specs := make([]labmesh.Spec, 0, min(limit, len(body)/likelyBytes+1))
-	for i := 0; d.More(); i++ {
+	for i := 0; d.More() && len(bytes.TrimLeft(body[d.InputOffset():], " \t\r\n")) > 0; i++ { // Go 1.27 has more at the end too
 		if i == limit {
 			return nil, labmesh.Refuse(labmesh.TooLarge, "tasks: there are more than %d", limit)
 		}
@@ -205,6 +205,9 @@ func notA(v any, value, body []byte, err error) error {
 	if name, ok := strings.CutPrefix(err.Error(), "json: unknown field "); ok {
 		field, _ := taskconfig.Unknown(strings.Trim(name, `"`), value, reflect.TypeOf(v))
 		return unknownField(field)
+	}
+	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		wrong.Field = taskconfig.FieldOf(reflect.TypeOf(v), wrong)
 	}
 	return malformed(body, err)
 }
