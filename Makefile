@@ -107,8 +107,9 @@ test-all: export LABMESH_TEST_TORCH = 1
 test-all: VETFLAGS = -race # looks at what the tests compile anyway
 test-all: needs fmt vet test-python race serial sim chaos test-browser ## all tests whole: under the race detector, with PyTorch, 2,000 meshes in virtual time, broken machines and lines, in a browser
 
-test-newest: ## the packages that run or read Python, pytest, Node, git and Go, with new versions of these (scripts/test-newest)
-	scripts/test-newest -short $(TESTFLAGS) -p $(TEST_PARALLEL) -parallel 4 -timeout $(TEST_TIMEOUT) ./runner/... ./content/pack ./cmd/labmesh/...
+test-newest: ## the packages that run tests, ask git or read JSON, with new versions of Go, Python, pytest, Node and git (scripts/test-newest)
+	scripts/test-newest -short $(TESTFLAGS) -p $(TEST_PARALLEL) -parallel 4 -timeout $(TEST_TIMEOUT) \
+		./runner/... ./content/pack ./cmd/labmesh/detect ./api ./node/httpapi ./state ./taskconfig ./taskfile
 
 test-gpu: build ## what only a machine with an NVIDIA GPU can show, with figures; says why where it skips
 	scripts/test-gpu $(BIN)

@@ -2,6 +2,7 @@ package runner_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -25,6 +26,9 @@ func inSandboxes(t *testing.T, run func(b *bed, level labmesh.Sandbox)) {
 func TestPytestInSandboxes(t *testing.T) {
 	t.Parallel()
 	needPytest(t)
+	if strings.HasPrefix(pythonWithPytest(), "/tmp/") {
+		t.Skip("bubblewrap has a /tmp of its own, without", pythonWithPytest())
+	}
 	inSandboxes(t, func(b *bed, level labmesh.Sandbox) {
 		a := b.attempt(t, map[string]string{"test_a.py": "import os\ndef test_1(tmp_path): (tmp_path / 'x').write_text('y')\ndef test_dies(): os.kill(os.getpid(), 11)\ndef test_2(): open('made', 'w').close()\n"},
 			suite.Config{Framework: suite.Pytest, CaseTimeout: 20, Cases: ids("test_a.py::test_1 test_a.py::test_dies test_a.py::test_2")})
