@@ -118,7 +118,9 @@ func ofPytest(text string) string {
 
 // ofGroup names a group of exceptions and the first that is in it, unless another has followed.
 func ofGroup(text string) string {
-	_, group, is := strings.Cut(text, "+ Exception Group "+traceback)
+	const begins = "+ Exception Group "
+	text = text[max(strings.LastIndex(text, ":\n\n  "+begins), 0):] // before it is its cause
+	_, group, is := strings.Cut(text, begins+traceback)
 	if !is || strings.Contains(group, "\n"+traceback) {
 		return ""
 	}

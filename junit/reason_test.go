@@ -43,6 +43,9 @@ func TestTheReasonIsTheLineThatSaysWhatWasWrong(t *testing.T) {
 		"Traceback (most recent call last):\n  a\nOSError: first\n\nTraceback (most recent call last):\n  b\nOSError: later":     "OSError: first",
 		"+ Exception Group Traceback (most recent call last):\n  |   a\n  | Group: g (1 sub-exception)\n  +-+\n    | OSError: x": "Group: g (1 sub-exception): OSError: x",
 
+		"+ Exception Group Traceback (most recent call last):\n  |   a\n  | Group: cause (1 sub-exception)\n  +-+\n    | OSError: x\n\nThe above exception was the direct cause of the following exception:\n\n" +
+			"  + Exception Group Traceback (most recent call last):\n  |   b\n  | Group: g (1 sub-exception)\n  +-+\n    | KeyError: y": "Group: g (1 sub-exception): KeyError: y",
+
 		"Traceback (most recent call last):\n  a\nKeyError\n\nDuring handling of the above exception, another exception occurred:\n\nTraceback (most recent call last):\n  b\nOSError": "OSError",
 
 		"def test():\n>       assert 1 == 2\nE       assert 1 == 2\nE        +  where 1 = f()\n\ntest_a.py:3: AssertionError":                                                                            "assert 1 == 2",
