@@ -106,7 +106,7 @@ func validateConfig(s *labmesh.Spec) *labmesh.Error {
 	var c bench.Config
 	var wrong *json.UnmarshalTypeError
 	if errors.As(json.Unmarshal(s.Config, &c), &wrong) {
-		return taskconfig.WrongType(strings.TrimSuffix("config."+taskconfig.FieldOf(reflect.TypeOf(c), wrong), "."), wrong)
+		return taskconfig.WrongType(strings.TrimSuffix("config."+taskconfig.FieldOf(reflect.TypeFor[bench.Config](), wrong), "."), wrong)
 	}
 	if e := bench.CheckFields(s.Config); e != nil {
 		return e

@@ -192,7 +192,7 @@ func ReadSpec(raw json.RawMessage) (labmesh.Spec, error) {
 	case errors.As(err, &wrong) && wrong.Field == "":
 		return s, errors.New("a task should be an object")
 	case errors.As(err, &wrong):
-		return s, taskconfig.WrongType(taskconfig.FieldOf(reflect.TypeOf(s), wrong), wrong)
+		return s, taskconfig.WrongType(taskconfig.FieldOf(reflect.TypeFor[labmesh.Spec](), wrong), wrong)
 	case err != nil && strings.HasPrefix(err.Error(), "json: unknown field "):
 		name := strings.Trim(strings.TrimPrefix(err.Error(), "json: unknown field "), `"`)
 		field, _ := taskconfig.Unknown(name, raw, reflect.TypeFor[labmesh.Spec]())
