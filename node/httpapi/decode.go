@@ -93,7 +93,7 @@ func decodeStrict(body []byte, v any) error {
 // decodeLoose reads body into v and leaves fields alone that v does not have.
 func decodeLoose(body []byte, v any) error {
 	if err := json.Unmarshal(body, v); err != nil {
-		return malformed(body, err)
+		return notA(v, body, body, err)
 	}
 	return nil
 }

@@ -236,7 +236,7 @@ func lock(f *os.File) (bool, error) {
 
 // goesOn reports whether the interpreter will look once more what it is to run.
 func (s *session) goesOn() bool {
-	return len(s.ahead) > 0 && s.late == "" && !s.c.halted && !s.cancelled && !s.c.clashed()
+	return len(s.ahead) > 0 && s.late.id == "" && !s.c.halted && !s.cancelled && !s.c.clashed()
 }
 
 // waits reports whether the interpreter has run all it had, and waits for more.

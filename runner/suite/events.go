@@ -200,7 +200,7 @@ func killing(w watcher) error {
 	if r, ok := w.(*goRun); ok && r.now().late != nil && r.now().built {
 		return errQuit
 	}
-	if s, ok := w.(*session); ok && s.late != "" {
+	if s, ok := w.(*session); ok && s.late.id != "" {
 		return withStacks(s.plan.Stack)
 	}
 	return errKilled

@@ -100,11 +100,3 @@ func ending(exit process.Exit, err error) string {
 	}
 	return fmt.Sprintf("exit code %d", exit.Code)
 }
-
-// timedOut gives the verdict on a test that ran past its timeout, if one did. Its interpreter has ended, and written its stacks.
-func (s *session) timedOut() {
-	if s.late != "" && !s.c.clashed() {
-		s.lateLeft.stacks = s.c.stackText(s.plan.Stack)
-		s.say(s.late, labmesh.TestTimeout, s.c.conf.CaseTimeout, fmt.Sprintf("it ran past its timeout of %g s\n%s", s.c.conf.CaseTimeout, s.lateLeft.where(s.shared.down)))
-	}
-}

@@ -7,11 +7,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
-	"time"
-
-	"github.com/labmesh/labmesh/internal/portable"
-	"github.com/labmesh/labmesh/process"
 )
 
 // Bytes that a message has of the stacks of an interpreter, and of one.
@@ -24,33 +19,6 @@ var (
 	dumpBegins     = regexp.MustCompile(`(?m)^(?:Timeout \(.*\)!|Fatal Python error: .*)\n+`)
 	frameworkFrame = regexp.MustCompile(`(?m)^.*(?:/_pytest/|/pluggy/|/` + ownDir + `/|<labmesh_hook>).*\n`)
 )
-
-// withStacks is the cause that ends an interpreter once it has written its stacks to a file, as it does on SIGURG. A timer for that
-// would be a thread, beside which tests cannot fork as they do alone.
-func withStacks(file string) error {
-	const every, within = 20 * time.Millisecond, 2 * time.Second // on a machine that is very busy
-	size := func() int64 {
-		if info, err := os.Stat(file); err == nil {
-			return info.Size()
-		}
-		return 0
-	}
-	return process.InterruptError{Why: errKilled, Signal: syscall.SIGTERM, Within: grace, Before: func(send func(syscall.Signal)) {
-		before := size()
-		send(portable.SIGURG)
-		tick := time.NewTicker(every)
-		defer tick.Stop()
-		last := before
-		for range within / every {
-			<-tick.C
-			now := size()
-			if now > before && now == last {
-				return
-			}
-			last = now
-		}
-	}}
-}
 
 // stackText is what faulthandler wrote, as a message has it.
 func (c *pyChunk) stackText(file string) string {
@@ -84,7 +52,7 @@ func (c *pyChunk) stacks(text string) string {
 	}
 	rank := func(stack string) int {
 		switch {
-		case strings.HasPrefix(stack, "Current thread"): // its stack of C follows
+		case strings.HasPrefix(stack, "Current thread"): // with that of C, which follows
 			return 0
 		case frameworkFrame.MatchString(stack + "\n"):
 			return 1

@@ -96,9 +96,8 @@ type session struct {
 	from      int64     // where its output begins in the log
 	seen      int64     // how much was in the log at the last look
 	output    testOutput
-	late      string  // ran past its timeout
-	lateLeft  remains // what that had printed by then
-	cancelled bool    // it was interrupted from here: how tests end after that says nothing of them
+	late      lateTest
+	cancelled bool // it was interrupted from here: how tests end after that says nothing of them
 	interrupt string
 	well      bool // the test that ended the session said that all is well
 	ended     int  // verdicts
@@ -145,7 +144,7 @@ func (s *session) line(line []byte) {
 	if json.Unmarshal(line, &e) != nil {
 		return // not ours
 	}
-	if s.late != "" {
+	if s.late.id != "" {
 		return // the signal that asks for its stacks may wake it
 	}
 	s.c.followLock(e.Kind)
@@ -224,7 +223,7 @@ func (s *session) line(line []byte) {
 		s.end(e)
 	case kindTimeout:
 		if s.running == e.ID && s.cases[e.ID] {
-			s.late, s.running, s.lateLeft = e.ID, "", s.output.remains(s.plan.Stack)
+			s.late, s.running = lateTest{e.ID, s.output.remains(s.plan.Stack)}, ""
 		}
 	case kindWarning:
 		s.c.warn(e.Text)
@@ -331,7 +330,7 @@ func (s *session) look(now time.Time) (kill bool) {
 		s.c.followPort("")
 	}
 	switch {
-	case s.late != "":
+	case s.late.id != "":
 		return true
 	case s.done && s.doneAt.IsZero():
 		s.doneAt = now
@@ -382,7 +381,7 @@ func (s *session) conclude(exit process.Exit, err error) (more bool) {
 		exit = process.Exit{Code: s.code}
 	}
 	how := s.how(exit, err)
-	crashed := s.cases[s.running] && !s.c.ended[s.running] && s.late == ""
+	crashed := s.cases[s.running] && !s.c.ended[s.running] && s.late.id == ""
 	switch {
 	case crashed && s.well && exit.Code == 0 && exit.Signal == 0:
 		s.say(s.running, labmesh.TestSkipped, 0, how)
@@ -408,7 +407,7 @@ func (s *session) conclude(exit process.Exit, err error) (more bool) {
 	switch {
 	case s.c.halted:
 		return false
-	case crashed || s.late != "":
+	case crashed || s.late.id != "":
 		return true
 	case !s.done && s.ended > 0:
 		if died && s.found.importing == "" { // else the tests of a file have crashed
