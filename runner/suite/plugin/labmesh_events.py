@@ -346,7 +346,7 @@ def open_stack(plan: dict) -> int:
 
 
 def dump_when_late(plan: dict, stack: int) -> None:
-    """Has the signal that comes before the end of a test that ran past its timeout write the stacks of all threads; see pystacks.go."""
+    """Has the signal that comes before the end of a test that ran past its timeout write the stacks of all threads; see pylate.go."""
     if not plan.get("timeout"):
         return
     with contextlib.suppress(Exception):  # the timeout holds without
