@@ -182,7 +182,7 @@ func (b *benchRun) cancelWith(ctx, work context.Context, stop func(), s *benchSc
 // followProgress shows what the log of a task says of its progress.
 func followProgress(ctx context.Context, c *client.Client, j *benchJob, s *benchScreen) {
 	q := client.LogQuery{Stream: client.Stdout, Follow: true, After: api.LogPosition{Attempt: 1}}
-	lines := &bench.Lines{Each: func(line string) {
+	lines := &news{line: func(line string) {
 		switch p, ok := bench.ParseProgress(line); {
 		case ok:
 			s.progress(j, p.String())

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,7 +10,6 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/labmesh/labmesh"
@@ -155,12 +153,12 @@ func (r *testRun) follow(ctx context.Context, id labmesh.TaskID, owns bool) erro
 	go watch.Lost(lostAfter, func() {
 		screen.note("labmesh: the node at %s does not answer, and is waited for; at any other, `%s` follows the suite", c.URL(), r.f.followLine(id))
 	})
-	end := followOutput(work, a, c, id, stop, &lineWriter{line: func(line string) {
+	end := followOutput(work, a, c, id, stop, &news{line: func(line string) {
 		var p suiterun.Progress
 		if json.Unmarshal([]byte(line), &p) == nil {
 			screen.show(p)
 		}
-	}}, &lineWriter{line: func(line string) { screen.note("%s", line) }})
+	}}, &news{once: true, line: func(line string) { screen.note("%s", line) }})
 	told := tellInstalls(work, c, strings.TrimPrefix(string(id), api.SuiteTaskPrefix), screen.note)
 	failed := false
 	err := watch.Wait(work, []labmesh.TaskID{id}, true, func(v client.Verdict) { failed = v.Status == labmesh.Failed })
@@ -219,25 +217,4 @@ func suiteReportOf(ctx context.Context, c *client.Client, t api.TaskDetail) (*su
 		return nil, fmt.Errorf("read the report of %s: %w", t.ID, err)
 	}
 	return rep, nil
-}
-
-// lineWriter passes on whole lines.
-type lineWriter struct {
-	line func(string)
-	mu   sync.Mutex
-	rest []byte
-}
-
-func (w *lineWriter) Write(p []byte) (int, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.rest = append(w.rest, p...)
-	for {
-		line, rest, whole := bytes.Cut(w.rest, []byte("\n"))
-		if !whole {
-			return len(p), nil
-		}
-		w.line(string(line))
-		w.rest = rest
-	}
 }

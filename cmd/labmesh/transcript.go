@@ -104,7 +104,9 @@ func (t *transcript) take(f api.LogFrame) error {
 
 // begin readies the transcript for the output of another attempt.
 func (t *transcript) begin() {
-	switch {
+	switch lines, isNews := t.to.(*news); {
+	case isNews:
+		lines.anew()
 	case t.n == 0:
 		t.exact = t.exact || !isTerminal(t.to)
 	case t.exact:
