@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -87,6 +88,54 @@ func TestASuiteOutlivesItsNode(t *testing.T) {
 	defer xml.Close()
 	if text, err := io.ReadAll(xml); err != nil || strings.Count(string(text), "<testcase") != 40 {
 		t.Errorf("its JUnit file: %v\n%s", err, last(string(text), 1000))
+	}
+}
+
+// TestASuiteThatEndsBetweenTwoNodesReportsWhatHadEnded: no attempt is left that knows its tests.
+func TestASuiteThatEndsBetweenTwoNodesReportsWhatHadEnded(t *testing.T) {
+	t.Parallel()
+	pythonFor(t, "pytest")
+	for name, attempts := range map[string]int{"before the next has it": 1, "while the next collects": 2} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m, gate := start(t, lab.Config{Nodes: 3, Slots: 1}), filepath.Join(t.TempDir(), "gate")
+			dir := projectOf(t, map[string]string{".labmesh-quarantine": "*excused\n", "test_a.py": `import os, time
+while os.path.exists(os.environ['GATE']): time.sleep(.05)
+def test_good(): pass
+def test_excused(): assert 0
+def test_bad(): assert 1 == 2
+def test_long(): time.sleep(600)
+`})
+			left := m.Nodes[0]
+			has := func(rows string) {
+				until(t, time.Minute, rows, func() bool {
+					reply, err := left.Client().Query(t.Context(), api.QueryRequest{SQL: rows})
+					return err == nil && len(reply.Rows) > 0
+				})
+			}
+			out, _ := typedIn(t, left, dir, 0, "test", "--detach", "--shards", "1", "--env", "GATE="+gate, ".")
+			id := strings.TrimSpace(out)
+			has("SELECT 1 FROM test_results WHERE name = 'test_bad'")
+			must.Do(t, os.WriteFile(gate, nil, 0o600))
+			host := must.Get(left.Client().Task(t.Context(), labmesh.TaskID(id)))(t).Worker
+			at := slices.IndexFunc(m.Nodes, func(n *lab.Node) bool { return string(n.Worker()) == string(host) })
+			must.Do(t, m.Nodes[at].Kill())
+			left = m.Nodes[(at+1)%len(m.Nodes)]
+			if attempts > 1 {
+				has("SELECT 1 FROM distributed_tasks WHERE starts_with(task_id, '" + id + ".2-')")
+			}
+			typedIn(t, left, dir, 0, "cancel", id)
+
+			page, said := typedIn(t, left, dir, 130, "test", "--follow", id, "--junit", "j.xml")
+			for _, want := range []string{"FAILED test_a.py::test_bad - assert 1 == 2\n", "1 passed, 2 failed, 1 in quarantine in "} {
+				if !strings.Contains(page, want) || strings.Contains(page, " on w-") {
+					t.Errorf("%q is not there, or a machine has no name:\n%s\n%s", want, page, said)
+				}
+			}
+			if xml := must.Get(os.ReadFile(filepath.Join(dir, "j.xml")))(t); bytes.Count(xml, []byte("<testcase")) != 3 {
+				t.Errorf("its JUnit file:\n%s", xml)
+			}
+		})
 	}
 }
 

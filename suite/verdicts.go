@@ -160,9 +160,14 @@ func (v *verdicts) of(c *chunk, src Source, tc *labmesh.TestCase) *item {
 	return it
 }
 
-// caseOf is the case as a record tells of it.
+// CaseOf is the case as a record tells of it.
+func CaseOf(tc *labmesh.TestCase) Case {
+	return Case{File: tc.File, Name: tc.Name, Params: tc.Params, ID: caseID(tc), Quarantined: tc.Quarantined}
+}
+
+// caseOf is that case, in the quarantine of this run too.
 func (v *verdicts) caseOf(tc *labmesh.TestCase) Case {
-	c := Case{File: tc.File, Name: tc.Name, Params: tc.Params, ID: caseID(tc), Quarantined: tc.Quarantined}
+	c := CaseOf(tc)
 	if v.opts.Quarantined != nil {
 		c.Quarantined = c.Quarantined || v.opts.Quarantined(c.ID)
 	}

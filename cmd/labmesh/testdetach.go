@@ -175,11 +175,18 @@ func (r *testRun) follow(ctx context.Context, id labmesh.TaskID, owns bool) erro
 	if err != nil {
 		return err
 	}
+	cfg, _ := suiterun.ParseJob(t.Config, string(t.Name)) // the report of an older node does not say that it is of a part
 	rep, err := suiteReportOf(work, c, t)
-	if err != nil {
+	if t.Status != labmesh.Completed && (err != nil || t.Attempts > 1 && rep.Counts.Total+len(rep.Errors) == 0) {
+		cfg.Mesh = c
+		if ended, unread := suiterun.Ended(work, cfg); unread == nil && ended.Counts.Total > 0 {
+			ended.Began, ended.Took = t.Created.Time, t.Ended.Sub(t.Created.Time)
+			rep = ended
+		}
+	}
+	if rep == nil {
 		return err
 	}
-	cfg, _ := suiterun.ParseJob(t.Config, "") // the report of an older node does not say that it is of a part
 	rep.Interrupted, rep.Part = t.Status == labmesh.Cancelled, cfg.Shards.Part > 0
 	r.p.Framework, r.p.Name = rep.Framework, rep.Name
 	var result struct {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"path"
 	"strings"
+
+	suiterun "github.com/labmesh/labmesh/suite/run"
 )
 
 // packages prints a line for each package, as go test does, with what its tests cover if that was asked.
@@ -46,6 +48,8 @@ func (p *page) packages(imports func(dir string) string, covered *goCovered) {
 			p.line(p.a.paint(p.a.out, red, "FAIL") + fmt.Sprintf("\t%s\t%.3fs", printable(imports(dir)), s.seconds))
 		case s.ran && s.notRun > 0:
 			p.line(fmt.Sprintf("?   \t%s\t%.3fs\t[%d not run]", printable(imports(dir)), s.seconds, s.notRun))
+		case s.ran && p.rep.Stopped == suiterun.FromLedger:
+			p.line(fmt.Sprintf("?   \t%s\t%.3fs\t[it may have more tests]", printable(imports(dir)), s.seconds))
 		case s.ran:
 			p.line(fmt.Sprintf("ok  \t%s\t%.3fs%s", printable(imports(dir)), s.seconds, covered.of(imports(dir))))
 		}

@@ -28,6 +28,11 @@ func TestAGoPackageThatWasStoppedIsNotOK(t *testing.T) {
 	if p.packages(func(dir string) string { return "m" + dir[1:] }, nil); p.String() != "ok  \tm/whole\t0.000s\n?   \tm/part\t0.000s\t[1 not run]\n" {
 		t.Errorf("%q", p.String())
 	}
+	p.Reset()
+	p.rep.Results, p.rep.Stopped = p.rep.Results[:1], suiterun.FromLedger
+	if p.packages(func(dir string) string { return "m" + dir[1:] }, nil); p.String() != "?   \tm/whole\t0.000s\t[it may have more tests]\n" {
+		t.Errorf("%q", p.String())
+	}
 }
 
 func TestWhatCouldNotBeCollectedIsNotCalledTests(t *testing.T) {

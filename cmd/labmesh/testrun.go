@@ -219,6 +219,8 @@ func (r *testRun) artifacts(ctx context.Context, rep *suiterun.Report) ([]brough
 // suiteVerdict is how `labmesh test` ends.
 func suiteVerdict(rep *suiterun.Report, p testPlan, err error) error {
 	switch {
+	case rep.Interrupted && rep.Stopped == suiterun.FromLedger:
+		return exitError{exitInterrupted, "interrupted: the tests that had not ended were cancelled"}
 	case rep.Interrupted:
 		return exitError{exitInterrupted, fmt.Sprintf("interrupted: %d of %d tests had ended, the rest were cancelled", rep.Counts.Done(), rep.Counts.Total)}
 	case err != nil:

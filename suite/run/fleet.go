@@ -16,9 +16,10 @@ import (
 // fleet knows which workers there are for a suite.
 type fleet struct {
 	link   *link
-	fits   map[labmesh.WorkerID]fit // what is known of each
-	heard  map[labmesh.WorkerID]int // how often there was word that it has changed
-	lost   int                      // how often such word may have been missed
+	fits   map[labmesh.WorkerID]fit    // what is known of each
+	heard  map[labmesh.WorkerID]int    // how often there was word that it has changed
+	lost   int                         // how often such word may have been missed
+	away   map[labmesh.WorkerID]string // the machines of those that take no work: an earlier attempt may have used them
 	speeds map[labmesh.WorkerID]float64
 	usable []suite.Worker
 	busy   map[labmesh.WorkerID]int  // 1 where other tasks have all slots
@@ -117,11 +118,13 @@ func (f *fleet) take(c census) {
 		f.fits[id] = known
 	}
 	f.usable, f.busy, f.frees = f.usable[:0], map[labmesh.WorkerID]int{}, map[labmesh.WorkerID]bool{}
+	f.away = map[labmesh.WorkerID]string{}
 	var reasons []string
 	for _, w := range c.workers {
 		fit, known := f.fits[w.ID]
 		switch slots := f.places(&w, &req); {
 		case !takes(w):
+			f.away[w.ID] = w.Hostname
 			reasons = append(reasons, fmt.Sprintf("%s is %s", w.Hostname, w.Status))
 		case rests(f.full, w.ID):
 			reasons = append(reasons, w.Hostname+": its disk is full")

@@ -11,7 +11,7 @@ import (
 // makes new ones, and has none while no worker fits.
 func (f *fleet) overdue(chunks int) string {
 	task := &f.link.cfg.Task
-	if !task.Deadline.IsZero() && !time.Now().Before(task.Deadline) {
+	if f.link.cfg.pastDeadline() {
 		return "it had not ended at its deadline"
 	}
 	most := task.QueueTimeout()
@@ -26,4 +26,8 @@ func (r *runner) inVain(cause labmesh.Cause, c *task) bool {
 	running, _, _ := r.queue.Busy(time.Now())
 	waited := cause == labmesh.CauseQueue && running == 0 && len(c.chunk.Cases) > 0 && !c.recalled && r.moved.Before(c.handed)
 	return waited || cause == labmesh.CauseDependency
+}
+
+func (c *Config) pastDeadline() bool {
+	return !c.Task.Deadline.IsZero() && !time.Now().Before(c.Task.Deadline)
 }

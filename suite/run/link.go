@@ -219,6 +219,9 @@ func (l *link) list(id labmesh.TaskID) (list suite.List, err error) {
 
 // submitCollection submits a task that does nothing but collect, for one worker or for any. Builds says that Go is to build the packages without tests.
 func (l *link) submitCollection(id labmesh.TaskID, by labmesh.WorkerID, builds bool) error {
+	if l.cfg.pastDeadline() {
+		return errors.New("the suite had not ended at its deadline")
+	}
 	conf := chunkConfig{Suite: l.cfg.ID, Framework: l.cfg.Framework, Collect: true, Paths: l.cfg.Paths, Args: slices.Concat(l.cfg.Select, l.cfg.Args), Timeout: l.cfg.CaseTimeout.Seconds()}
 	s := l.cfg.spec(conf, l.cfg.Name+", collection")
 	s.TaskID, s.Artifacts = id, nil // no test runs in it

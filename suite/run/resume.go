@@ -56,47 +56,89 @@ const notVoid = `
 QUALIFY broke IS NULL OR bool_or(try > 1 OR verdict IN ('failed', 'error', 'crashed', 'timeout') AND quarantined IS NOT TRUE)
   OVER (PARTITION BY task_id, file, split_part(name, '/', 1), parameters)`
 
+// chunkRecords is what an attempt of a chunk has recorded.
+type chunkRecords struct {
+	suite.Source
+	broke string // why it broke off, "" if it did not
+	cases []labmesh.TestCase
+}
+
+// records reads what the suite has recorded, chunk by chunk.
+func (l *link) records() (chunks []chunkRecords, err error) {
+	only := ""
+	if l.cfg.Outputs {
+		only = notVoid
+	}
+	var reply api.QueryReply
+	err = l.again(func() error {
+		own, err := l.cfg.Mesh.Task(l.work, labmesh.TaskID(api.SuiteTaskPrefix+l.cfg.ID)) // a ledger that is behind this attempt may lack a failure
+		if err != nil && labmesh.ReasonOf(err) != labmesh.NotFound {
+			return err
+		}
+		reply, err = l.rowsAt(own.Index, fmt.Sprintf(recordsOf, quote(l.cfg.ID), only))
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read what the suite has recorded: %w", err)
+	}
+	for i, part := range decodeTests("", reply) {
+		of := suite.Source{Task: labmesh.TaskID(asText(reply.Rows[i][0])), Attempt: part.Attempt, Worker: part.Worker}
+		if len(chunks) == 0 || chunks[len(chunks)-1].Source != of {
+			chunks = append(chunks, chunkRecords{Source: of, broke: asText(reply.Rows[i][1])})
+		}
+		last := &chunks[len(chunks)-1]
+		last.cases = append(last.cases, part.Cases...)
+	}
+	return chunks, nil
+}
+
+// resume gives a queue such records; see [Tests.Outputs].
+func resume(q *suite.Queue, chunks []chunkRecords, outputs bool) (ran []Ran) {
+	for _, c := range chunks {
+		q.Resumed(c.Source, c.cases, time.Now())
+		ran = append(ran, Ran{Source: c.Source, Error: c.broke, void: c.broke != "" && outputs && c.cases[0].Try <= 1})
+	}
+	return ran
+}
+
 // takeUp gives the queue what earlier attempts of the run have recorded.
 func (r *runner) takeUp() error {
 	if r.cfg.Attempt <= 1 {
 		return nil
 	}
-	only := ""
-	if r.cfg.Outputs {
-		only = notVoid
-	}
-	var reply api.QueryReply
-	err := r.link.again(func() error {
-		own, err := r.cfg.Mesh.Task(r.link.work, labmesh.TaskID(api.SuiteTaskPrefix+r.cfg.ID)) // a ledger that is behind this attempt may lack a failure
-		if err != nil && labmesh.ReasonOf(err) != labmesh.NotFound {
-			return err
-		}
-		reply, err = r.link.rowsAt(own.Index, fmt.Sprintf(recordsOf, quote(r.cfg.ID), only))
-		return err
-	})
+	chunks, err := r.link.records()
 	if err != nil {
-		return fmt.Errorf("read what the suite has recorded: %w", err)
+		return err
 	}
-	var src suite.Source
-	var broke string
-	var cases []labmesh.TestCase
-	flush := func() {
-		if len(cases) > 0 {
-			r.queue.Resumed(src, cases, time.Now())
-			r.ran = append(r.ran, Ran{Source: src, Error: broke, void: broke != "" && r.cfg.Outputs && cases[0].Try <= 1})
-		}
-		cases = nil
-	}
-	for i, part := range decodeTests("", reply) {
-		of := suite.Source{Task: labmesh.TaskID(asText(reply.Rows[i][0])), Attempt: part.Attempt, Worker: part.Worker}
-		if of != src {
-			flush()
-		}
-		src, broke, cases = of, asText(reply.Rows[i][1]), append(cases, part.Cases...)
-	}
-	flush()
+	r.ran = append(r.ran, resume(r.queue, chunks, r.cfg.Outputs)...)
 	if done := r.queue.Counts().Done(); done > 0 {
 		r.cfg.Note("labmesh: the suite goes on: %d of %d tests had ended", done, r.queue.Counts().Total)
 	}
 	return nil
+}
+
+// FromLedger is [Report.Stopped] of a report that [Ended] has made.
+const FromLedger = "the ledger has these tests, and the suite may have more"
+
+// Ended reports the tests that had ended, of a suite that could not tell them: its node was lost, and no other has come as far
+// as to know its tests. Such a report is never OK.
+func Ended(ctx context.Context, cfg Config) (*Report, error) {
+	cfg.Outputs = false // nothing runs again
+	r := newRunner(ctx, &cfg)
+	chunks, err := r.link.records()
+	if err != nil {
+		return nil, err
+	}
+	var cases []suite.Case
+	for _, c := range chunks {
+		for _, tc := range c.cases {
+			tc.Name = cfg.collectedAs(tc.Name)
+			cases = append(cases, suite.CaseOf(&tc))
+		}
+	}
+	r.queue = suite.New(cases, suite.Options{Retries: cfg.Retries, Quarantined: func(id string) bool { return cfg.Quarantine.Holds(id, r.link.began) }})
+	r.ran = resume(r.queue, chunks, false)
+	r.queue.Stop(FromLedger)
+	r.fleet.look() // for the names of machines
+	return r.report(), nil
 }

@@ -65,15 +65,9 @@ type task struct {
 // it cancels what is out and returns what there is, with Interrupted set. An
 // error says why there is no more to tell; then the report holds what there was.
 func Run(ctx context.Context, cfg Config) (*Report, error) {
-	cfg.Patience = cmp.Or(cfg.Patience, patienceUsual)
-	if cfg.Note == nil {
-		cfg.Note = func(string, ...any) {}
-	}
-	if cfg.Show == nil {
-		cfg.Show = func(Progress) {}
-	}
 	work, stop := context.WithCancel(context.WithoutCancel(ctx))
-	l := &link{cfg: &cfg, began: time.Now(), work: work, events: make(chan api.Event, eventsQueued), gaps: make(chan struct{}, 1), failed: make(chan error, 1)}
+	r := newRunner(work, &cfg)
+	l := r.link
 	defer l.jobs.Wait()
 	defer stop()
 	if cfg.Leave != nil {
@@ -84,12 +78,6 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 			case <-work.Done():
 			}
 		})
-	}
-	f := &fleet{link: l, fitted: l.began, fits: map[labmesh.WorkerID]fit{}, heard: map[labmesh.WorkerID]int{}, able: map[labmesh.WorkerID]bool{}, single: single{}}
-	o := &others{link: l, fleet: f, news: make(chan listed, askedMost), known: make(chan struct{}), asked: map[labmesh.WorkerID]labmesh.TaskID{}, begun: map[labmesh.WorkerID]bool{}}
-	r := &runner{
-		cfg: &cfg, link: l, fleet: f, others: o, collector: &collector{opener: opener{link: l, earlier: &earlierRuns{link: l}, fleet: f, others: o}, tells: make(chan *told)},
-		chunks: map[labmesh.TaskID]*task{}, byID: map[suite.ChunkID]*task{}, agreed: make(chan agreed), shares: map[labmesh.WorkerID]Share{}, told: map[string]bool{},
 	}
 	ready := make(chan struct{})
 	l.jobs.Go(func() { l.feed(ready) })
@@ -113,10 +101,28 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 	r.others.noteLeft(rep.Results)
 	r.others.notePythons(rep.Results)
 	r.others.noteLacks(rep.Results)
-	cfg.noteUnlikeHome(o.lists)
+	cfg.noteUnlikeHome(r.others.lists)
 	cfg.noteUncalled(rep.Results)
 	rep.Interrupted = ctx.Err() != nil
 	return rep, err
+}
+
+// newRunner begins a run, whose requests end with work.
+func newRunner(work context.Context, cfg *Config) *runner {
+	cfg.Patience = cmp.Or(cfg.Patience, patienceUsual)
+	if cfg.Note == nil {
+		cfg.Note = func(string, ...any) {}
+	}
+	if cfg.Show == nil {
+		cfg.Show = func(Progress) {}
+	}
+	l := &link{cfg: cfg, began: time.Now(), work: work, events: make(chan api.Event, eventsQueued), gaps: make(chan struct{}, 1), failed: make(chan error, 1)}
+	f := &fleet{link: l, fitted: l.began, fits: map[labmesh.WorkerID]fit{}, heard: map[labmesh.WorkerID]int{}, able: map[labmesh.WorkerID]bool{}, single: single{}}
+	o := &others{link: l, fleet: f, news: make(chan listed, askedMost), known: make(chan struct{}), asked: map[labmesh.WorkerID]labmesh.TaskID{}, begun: map[labmesh.WorkerID]bool{}}
+	return &runner{
+		cfg: cfg, link: l, fleet: f, others: o, collector: &collector{opener: opener{link: l, earlier: &earlierRuns{link: l}, fleet: f, others: o}, tells: make(chan *told)},
+		chunks: map[labmesh.TaskID]*task{}, byID: map[suite.ChunkID]*task{}, agreed: make(chan agreed), shares: map[labmesh.WorkerID]Share{}, told: map[string]bool{},
+	}
 }
 
 func (r *runner) all(ctx context.Context) error {
@@ -462,7 +468,7 @@ func (r *runner) report() *Report {
 		}
 	}
 	for id, s := range r.shares {
-		s.Hostname = r.fleet.fits[id].host
+		s.Hostname = cmp.Or(r.fleet.fits[id].host, r.fleet.away[id])
 		r.shares[id] = s
 	}
 	return rep

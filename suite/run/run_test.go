@@ -573,3 +573,17 @@ func TestALostRetryLosesNoFiles(t *testing.T) {
 		}
 	})
 }
+
+func TestASuiteThatIsPastItsDeadlineCollectsNothing(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := newFake("w1")
+		m.collected = lines(1)
+		cfg := config(m)
+		cfg.Attempt, cfg.Task.Deadline = 2, time.Now()
+		_, err := run.Run(t.Context(), cfg)
+		if m.wg.Wait(); err == nil || err.Error() != "the suite had not ended at its deadline" || len(m.specs) > 0 {
+			t.Errorf("after %d tasks: %v", len(m.specs), err)
+		}
+	})
+}
