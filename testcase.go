@@ -45,3 +45,13 @@ const (
 	CaseMessageBytesMax = 4 << 10 // of the message of one
 	CaseNameBytesMax    = 2 << 10 // of its file, name and parameters each
 )
+
+// Watch says what checks a test case after it has ended, as for leaks. The wider comes later.
+type Watch uint8
+
+// What checks it.
+const (
+	Unwatched    Watch = iota
+	WatchFile          // the tear-down of its class or file, or the TestMain of its package
+	WatchSession       // the end of its interpreter
+)

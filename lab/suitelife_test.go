@@ -107,22 +107,16 @@ def test_bad(): assert 1 == 2
 def test_long(): time.sleep(600)
 `})
 			left := m.Nodes[0]
-			has := func(rows string) {
-				until(t, time.Minute, rows, func() bool {
-					reply, err := left.Client().Query(t.Context(), api.QueryRequest{SQL: rows})
-					return err == nil && len(reply.Rows) > 0
-				})
-			}
 			out, _ := typedIn(t, left, dir, 0, "test", "--detach", "--shards", "1", "--env", "GATE="+gate, ".")
 			id := strings.TrimSpace(out)
-			has("SELECT 1 FROM test_results WHERE name = 'test_bad'")
+			hasRows(t, left, "SELECT 1 FROM test_results WHERE name = 'test_bad'")
 			must.Do(t, os.WriteFile(gate, nil, 0o600))
 			host := must.Get(left.Client().Task(t.Context(), labmesh.TaskID(id)))(t).Worker
 			at := slices.IndexFunc(m.Nodes, func(n *lab.Node) bool { return string(n.Worker()) == string(host) })
 			must.Do(t, m.Nodes[at].Kill())
 			left = m.Nodes[(at+1)%len(m.Nodes)]
 			if attempts > 1 {
-				has("SELECT 1 FROM distributed_tasks WHERE starts_with(task_id, '" + id + ".2-')")
+				hasRows(t, left, "SELECT 1 FROM distributed_tasks WHERE starts_with(task_id, '" + id + ".2-')")
 			}
 			typedIn(t, left, dir, 0, "cancel", id)
 
@@ -137,6 +131,65 @@ def test_long(): time.sleep(600)
 			}
 		})
 	}
+}
+
+// TestACheckAtTheEndSeesTheTestsOfAChunkThatWasCut, whether its worker is lost, or only the node of its suite.
+func TestACheckAtTheEndSeesTheTestsOfAChunkThatWasCut(t *testing.T) {
+	t.Parallel()
+	pythonFor(t, "pytest")
+	for name, ofSuite := range map[string]bool{"the node of its suite": true, "its worker": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m, gate := start(t, lab.Config{Nodes: 3, Slots: 1}), filepath.Join(t.TempDir(), "gate")
+			dir := projectOf(t, map[string]string{"app.py": "open_files = []\ndef work(): open_files.append(1)\n", "conftest.py": `import app, pytest
+@pytest.fixture(scope='session', autouse=True)
+def closes():
+    yield
+    assert not app.open_files
+`, "test_a.py": `import app, os, time
+def test_leaks(): app.work()
+def test_waits():
+    while not os.path.exists(os.environ['GATE']): time.sleep(.05)
+`})
+			host, runs, left := m.Nodes[1], m.Nodes[2], m.Nodes[0]
+			takesAlone(t, m, left, host)
+			busy, _ := typedIn(t, left, dir, 0, "run", "--detach", "sleep", "600")
+			id, _ := typedIn(t, left, dir, 0, "test", "--detach", "--shards", "1", "--env", "GATE="+gate, ".")
+			hasRows(t, left, "FROM distributed_tasks WHERE type = 'suite' AND status = 'running'")
+			takesAlone(t, m, left, runs)
+			typedIn(t, left, dir, 0, "cancel", busy)
+			hasRows(t, left, "FROM test_results WHERE name = 'test_leaks'")
+			if ofSuite {
+				must.Do(t, host.Kill())
+			} else {
+				must.Do(t, runs.Kill())
+				takesAlone(t, m, left, left)
+			}
+			hasRows(t, left, "FROM distributed_tasks JOIN test_results USING (task_id) WHERE status IN ('cancelled', 'failed')")
+			must.Do(t, os.WriteFile(gate, nil, 0o600))
+			if page, _ := typedIn(t, left, dir, 1, "test", "--follow", id); !strings.Contains(page, "assert not [1]") {
+				t.Error(page)
+			}
+		})
+	}
+}
+
+// takesAlone has one node of a mesh take tasks, as told to another.
+func takesAlone(t *testing.T, m *lab.Mesh, via, n *lab.Node) {
+	t.Helper()
+	for _, each := range m.Nodes {
+		typedIn(t, via, t.TempDir(), 0, "drain", string(each.Worker()))
+	}
+	typedIn(t, via, t.TempDir(), 0, "undrain", string(n.Worker()))
+}
+
+// hasRows waits for a query to find something.
+func hasRows(t *testing.T, n *lab.Node, sql string) {
+	t.Helper()
+	until(t, time.Minute, sql, func() bool {
+		reply, err := n.Client().Query(t.Context(), api.QueryRequest{SQL: sql})
+		return err == nil && len(reply.Rows) > 0
+	})
 }
 
 func stderrOf(err error) string {
@@ -165,24 +218,15 @@ def test_it(name):
 			if withSuite {
 				lost = host
 			}
-			only := func(n *lab.Node) {
-				typedIn(t, left, dir, 0, "drain", string(m.Nodes[0].Worker()), string(m.Nodes[1].Worker()), string(m.Nodes[2].Worker()))
-				typedIn(t, left, dir, 0, "undrain", string(n.Worker()))
-			}
-			has := func(rows string) {
-				until(t, time.Minute, rows, func() bool {
-					return len(must.Get(left.Client().Query(t.Context(), api.QueryRequest{SQL: rows}))(t).Rows) > 0
-				})
-			}
-			only(host)
+			takesAlone(t, m, left, host)
 			busy, _ := typedIn(t, left, dir, 0, "run", "--detach", "sleep", "600")
 			id, _ := typedIn(t, left, dir, 0, "test", "--detach", "--together", "file", "--artifact", "*.out", "--env", "GATE="+gate, ".")
-			has("FROM distributed_tasks WHERE type = 'suite' AND status = 'running'")
-			only(lost)
+			hasRows(t, left, "FROM distributed_tasks WHERE type = 'suite' AND status = 'running'")
+			takesAlone(t, m, left, lost)
 			typedIn(t, left, dir, 0, "cancel", busy)
-			has("FROM test_results WHERE parameters = 'bad'")
+			hasRows(t, left, "FROM test_results WHERE parameters = 'bad'")
 			must.Do(t, lost.Kill())
-			only(left)
+			takesAlone(t, m, left, left)
 			must.Do(t, os.WriteFile(gate, nil, 0o600))
 			_, said := typedIn(t, left, dir, 1, "test", "--follow", id, "--artifact", "*.out")
 			if !strings.Contains(said, ": excused.out, good.out, last.out\n") || !strings.Contains(said, "not all that tests wrote is here") {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/runner/suite"
 )
 
@@ -157,6 +158,22 @@ func TestAPackageOfWhichManyTestsWaitLooksSlow(t *testing.T) {
 	got := map[string]bool{}
 	for _, c := range runChunk(t, tree, suite.Config{Framework: suite.Go, Collect: true}).collected {
 		got[c.File] = c.Slow
+	}
+	if !maps.Equal(got, want) {
+		t.Errorf("%v, want %v", got, want)
+	}
+}
+
+func TestAPackageWhoseTestMainMayFailAtItsEndIsWatched(t *testing.T) {
+	t.Parallel()
+	needProgram(t, "go")
+	tree, want := map[string]string{"go.mod": "module m\n"}, map[string]labmesh.Watch{"./checks": labmesh.WatchFile, "./plain": labmesh.Unwatched}
+	for name, main := range map[string]string{"checks": `m.Run(); if os.Getenv("OPEN") != "" { os.Exit(1) }`, "plain": "os.Exit(m.Run())"} {
+		tree[name+"/a_test.go"] = "package a\nimport (\"os\"; \"testing\")\nfunc TestA(*testing.T) {}\nfunc TestMain(m *testing.M) { " + main + " }\n"
+	}
+	got := map[string]labmesh.Watch{}
+	for _, c := range runChunk(t, tree, suite.Config{Framework: suite.Go, Collect: true}).collected {
+		got[c.File] = c.Watch
 	}
 	if !maps.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)

@@ -39,6 +39,7 @@ type collected struct {
 	ID, File, Name, Parameters, Error, Skipped            string
 	Tie                                                   int
 	Marked, Excused, Chained, Races, Quick, Slow, Checked bool
+	Watch                                                 labmesh.Watch
 }
 
 // idOf is the id of a recorded case of pytest.

@@ -57,6 +57,8 @@ type Signs struct {
 	Slow bool `json:"-"`
 	// Checked says that its file has a check at its end, which is made only where all cases have passed.
 	Checked bool `json:"-"`
+	// Watch says what seems to check it later. It runs again where its chunk breaks off before that.
+	Watch labmesh.Watch `json:"-"`
 }
 
 // lead is the file that stands for that of the case, and for all that are chained to it.
@@ -174,6 +176,8 @@ type End struct {
 	MoreAbsent bool
 	// Void says that the cases which have not failed in it, and those in quarantine, are to run again.
 	Void bool
+	// Cut says that its program was lost or interrupted, so that no check at its end was heard.
+	Cut bool
 }
 
 // Source says where a record comes from.

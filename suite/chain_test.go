@@ -94,7 +94,7 @@ func runSteps(t *testing.T, q *suite.Queue, words []string) {
 func TestAChainBeginsAgainWhereItsSuiteIsTakenUp(t *testing.T) {
 	t.Parallel()
 	q := steps(0, true)
-	q.Resumed(suite.Source{Task: "t1", Worker: "w1"}, []labmesh.TestCase{record("a", labmesh.TestPassed)}, start)
+	q.Resumed(suite.Source{Task: "t1", Worker: "w1"}, []labmesh.TestCase{record("a", labmesh.TestPassed)}, false, start)
 	runSteps(t, q, strings.Fields("abc passed passed passed"))
 }
 
@@ -153,7 +153,7 @@ func TestTheRetryOfAChainIsTakenUpWhole(t *testing.T) {
 		for i, verdict := range strings.Fields(verdicts) {
 			cases = append(cases, labmesh.TestCase{File: "f.py", Name: "abc"[i : i+1], Verdict: labmesh.TestVerdict(verdict), Try: try + 1})
 		}
-		q.Resumed(suite.Source{Task: labmesh.TaskID(fmt.Sprint("t", try)), Worker: "w1"}, cases, start)
+		q.Resumed(suite.Source{Task: labmesh.TaskID(fmt.Sprint("t", try)), Worker: "w1"}, cases, false, start)
 	}
 	if runSteps(t, q, strings.Fields("abc passed passed failed")); q.Counts().Bad != 1 {
 		t.Errorf("%+v", q.Counts())
@@ -223,5 +223,35 @@ func TestARetryRunsAllThatBelongsTogether(t *testing.T) {
 		q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
 		runSteps(t, q, strings.Fields("ab passed failed"))
 		runSteps(t, q, strings.Fields("ab passed passed"))
+	}
+}
+
+func TestWhatAnEndChecksRunsAgainWhereThatWasNotReached(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		watch labmesh.Watch
+		cut   bool
+		want  string
+	}{{labmesh.Unwatched, true, "d"}, {labmesh.WatchFile, true, "cd"}, {labmesh.WatchSession, true, "acd"}, {labmesh.WatchSession, false, "d"}} {
+		for _, resumed := range []bool{false, true} {
+			list := casesOf("a", "b", "c", "d")
+			records := []labmesh.TestCase{record("a", labmesh.TestPassed), record("b", labmesh.TestFailed), record("c", labmesh.TestPassed)}
+			list[0].File, records[0].File = "first.py", "first.py"
+			for i := range list {
+				list[i].Watch = c.watch
+			}
+			q, src := suite.New(list, suite.Options{Parallel: 1, Divisible: true}), suite.Source{Task: "t", Worker: "w1"}
+			q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
+			if resumed {
+				q.Resumed(src, records, c.cut, start)
+			} else {
+				chunk := hand(t, q, start)
+				q.Recorded(chunk.ID, src, 0, records, start)
+				q.Ended(chunk.ID, src, suite.End{Started: true, Cause: labmesh.CausePreempted, Cut: c.cut}, start)
+			}
+			if got := namesOf(hand(t, q, start)); got != c.want || q.Counts().Bad != 1 {
+				t.Errorf("%+v, resumed %v: %q run, with %+v", c, resumed, got, q.Counts())
+			}
+		}
 	}
 }

@@ -22,6 +22,7 @@ type chunk struct {
 	rest     float64           // of it together
 	guessed  time.Time         // when that was last made again
 	seen     int               // records
+	at       string            // the file of the last one
 	handed   time.Time
 	started  time.Time // zero before
 	progress time.Time // when the last case ended

@@ -63,7 +63,7 @@ func TestPropertiesAreInTheReportAndNotInTheReason(t *testing.T) {
 		q := suite.New(casesOf("a"), suite.Options{})
 		q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
 		if resumed {
-			q.Resumed(src, []labmesh.TestCase{one}, start)
+			q.Resumed(src, []labmesh.TestCase{one}, false, start)
 		} else {
 			q.Recorded(hand(t, q, start).ID, src, 0, []labmesh.TestCase{one}, start)
 		}

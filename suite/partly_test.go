@@ -52,7 +52,7 @@ func TestWhatWasDoneInPartRunsWhereItMayDoMore(t *testing.T) {
 			run := func(by labmesh.WorkerID, text string) {
 				src := suite.Source{Task: labmesh.TaskID(by), Attempt: 1, Worker: by}
 				if resumed {
-					q.Resumed(src, partRecords(framework, text), start)
+					q.Resumed(src, partRecords(framework, text), false, start)
 					return
 				}
 				chunk := hand(t, q, start)

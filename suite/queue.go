@@ -235,6 +235,7 @@ func (q *Queue) record(c *chunk, src Source, tc labmesh.TestCase) {
 		return
 	}
 	it := q.verdicts.of(c, src, &tc)
+	c.at = tc.File
 	run := runOf(tc, src)
 	if why := q.skips.undone.of(run); !it.Case.Chained && !it.Case.Whole && (q.opts.Together == "" || tc.Framework == "go") {
 		run.undone = why
@@ -380,7 +381,7 @@ func (q *Queue) Ended(id ChunkID, src Source, end End, now time.Time) {
 	for _, it := range c.items {
 		_, left := c.left[it]
 		switch {
-		case !left && end.Void && it.Last().Source == src && it.at == settled && !it.Bad():
+		case !left && it.Last().Source == src && it.at == settled && (end.Void && !it.Bad() || end.Cut && q.verdicts.stopped == "" && it.unchecked(c)):
 			q.verdicts.set(it)
 			q.backlog.wait(it)
 		case !left:

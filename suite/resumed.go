@@ -10,7 +10,8 @@ import (
 
 // Resumed takes in what a chunk recorded in an earlier run of the same suite, before any chunk of this run.
 // Files that are run as one run again: no record says that all their tests have ended. Their failures are kept for the end.
-func (q *Queue) Resumed(src Source, cases []labmesh.TestCase, now time.Time) {
+// Cut is [End.Cut].
+func (q *Queue) Resumed(src Source, cases []labmesh.TestCase, cut bool, now time.Time) {
 	if slices.ContainsFunc(q.verdicts.items, func(it *item) bool { return it.Case.Whole }) {
 		for _, tc := range cases {
 			if tc.Verdict.Bad() {
@@ -43,8 +44,8 @@ func (q *Queue) Resumed(src Source, cases []labmesh.TestCase, now time.Time) {
 		q.backlog.widen(c)
 	}
 	q.Recorded(c.ID, src, 0, cases, now)
-	q.Ended(c.ID, src, End{Started: true, Cause: labmesh.CausePreempted}, now) // it may have broken off amid a chain
-	*w = before                                                                // it shows nothing of how fast the worker is
+	q.Ended(c.ID, src, End{Started: true, Cut: cut, Cause: labmesh.CausePreempted}, now) // it may have broken off amid a chain
+	*w = before                                                                          // it shows nothing of how fast the worker is
 }
 
 // withEarlier puts among results the failures that were kept so. They stand, unless retries were asked for: then the new run was one.

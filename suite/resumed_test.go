@@ -22,7 +22,7 @@ func TestWhatHadEndedIsNotRunAgain(t *testing.T) {
 		if i > 0 {
 			chunk[0].Try = 2
 		}
-		q.Resumed(suite.Source{Task: "t", Attempt: i + 1, Worker: "w0"}, chunk, start)
+		q.Resumed(suite.Source{Task: "t", Attempt: i + 1, Worker: "w0"}, chunk, false, start)
 	}
 	want := map[string]labmesh.TestVerdict{"passed": labmesh.TestPassed, "flaky": labmesh.TestPassed, "failed": labmesh.TestFailed, "once": labmesh.TestFailed}
 	for _, r := range q.Results() {
@@ -76,7 +76,7 @@ func TestFilesThatAreRunAsOneRunAgain(t *testing.T) {
 	t.Parallel()
 	q := suite.New([]suite.Case{{ID: "a", File: "a", Whole: true}, {ID: "b", File: "b", Whole: true}}, suite.Options{})
 	q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
-	q.Resumed(suite.Source{Task: "t", Attempt: 1, Worker: "w1"}, []labmesh.TestCase{{File: "a", Verdict: labmesh.TestPassed}, {File: "b", Name: "one", Verdict: labmesh.TestPassed}}, start)
+	q.Resumed(suite.Source{Task: "t", Attempt: 1, Worker: "w1"}, []labmesh.TestCase{{File: "a", Verdict: labmesh.TestPassed}, {File: "b", Name: "one", Verdict: labmesh.TestPassed}}, false, start)
 	if n := q.Counts(); n.Total != 2 || n.Done() != 0 {
 		t.Errorf("%+v", n)
 	}
@@ -87,7 +87,7 @@ func TestAFailureOfACommandOutlivesTheNodeOfItsSuite(t *testing.T) {
 	for retries, want := range []suite.Counts{{Total: 2, Failed: 1, Crashed: 1, Bad: 2}, {Total: 1, Passed: 1, Flaky: 1}} {
 		q := suite.New([]suite.Case{{ID: "a", File: "a", Whole: true}}, suite.Options{Retries: retries})
 		q.SetWorkers([]suite.Worker{{ID: "w1", Slots: 1, Speed: 1}})
-		q.Resumed(suite.Source{Task: "t"}, []labmesh.TestCase{{File: "a", Name: "one", Verdict: labmesh.TestFailed}, {File: "a", Verdict: labmesh.TestCrashed}}, start)
+		q.Resumed(suite.Source{Task: "t"}, []labmesh.TestCase{{File: "a", Name: "one", Verdict: labmesh.TestFailed}, {File: "a", Verdict: labmesh.TestCrashed}}, false, start)
 		c, src := hand(t, q, start), suite.Source{Task: "next", Attempt: 1, Worker: "w1"}
 		q.Recorded(c.ID, src, 0, []labmesh.TestCase{{File: "a", Name: "one", Verdict: labmesh.TestPassed}}, start)
 		q.Ended(c.ID, src, suite.End{OK: true, Started: true}, start)

@@ -37,7 +37,7 @@ func (c twoRuns) queue(t *testing.T, resumed bool) *suite.Queue {
 	run := func(by labmesh.WorkerID, text string) {
 		src, records := suite.Source{Task: labmesh.TaskID(by), Attempt: 1, Worker: by}, partRecords(cmp.Or(c.framework, "go"), text)
 		if resumed {
-			q.Resumed(src, records, start)
+			q.Resumed(src, records, false, start)
 			return
 		}
 		chunk := hand(t, q, start)
@@ -127,7 +127,7 @@ func TestAFailureThatIsTakenUpHasNotMovedOnItsOwnWorker(t *testing.T) {
 	t.Parallel()
 	q := suite.New([]suite.Case{{ID: "f::T", File: "f", Name: "T"}}, suite.Options{})
 	for attempt, text := range []string{"T failed " + noDot, "T passed"} {
-		q.Resumed(suite.Source{Task: "t", Attempt: attempt + 1, Worker: "w"}, partRecords("go", text), start)
+		q.Resumed(suite.Source{Task: "t", Attempt: attempt + 1, Worker: "w"}, partRecords("go", text), false, start)
 	}
 	if got := finalVerdicts(t, q); got != "T failed" {
 		t.Error(got)

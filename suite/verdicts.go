@@ -50,6 +50,12 @@ func (it *item) again() []*item {
 	return slices.DeleteFunc(slices.Clone(it.mates), func(one *item) bool { return one.at != retrying })
 }
 
+// unchecked reports whether the case, which has ended in a chunk, still waits for a check there. A failure needs none, nor does a retry.
+func (it *item) unchecked(c *chunk) bool {
+	watch := it.Case.Watch
+	return c.Try <= 1 && !it.Verdict.Bad() && (watch == labmesh.WatchSession || watch == labmesh.WatchFile && it.Case.File == c.at)
+}
+
 // estimate is how long the case takes. It is not looked up by its name unless it has run: to hash all names is most of the work of a plan.
 func (it *item) estimate(times *estimate.Times) estimate.Estimate {
 	switch {

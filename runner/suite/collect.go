@@ -49,6 +49,8 @@ type collected struct {
 	Marked  bool   `json:"marked,omitempty"`  // a mark skips it here
 	Excused bool   `json:"excused,omitempty"` // a mark expects it to fail here
 	Steady  bool   `json:"steady,omitempty"`  // no small number in its name seems to come from chance
+
+	Watch labmesh.Watch `json:"watch,omitempty"`
 	has
 }
 

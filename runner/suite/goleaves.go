@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/labmesh/labmesh"
 )
 
 // removesHere is a call that removes something by a path from the directory of the package.
@@ -94,6 +96,14 @@ func (s *goState) declare(d ast.Decl, text func(ast.Node) string) {
 			}
 		}
 	}
+}
+
+// watch says whether a TestMain may fail after the tests.
+func (s *goState) watch() labmesh.Watch {
+	if len(s.atEnd) > 0 {
+		return labmesh.WatchFile
+	}
+	return labmesh.Unwatched
 }
 
 // chained reports whether a test reads what an earlier one has left in a variable of the test files or a file, or they are steps.

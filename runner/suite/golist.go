@@ -176,7 +176,7 @@ func (c *goChunk) listGo(ctx context.Context, n int, m *goAsked) (list []collect
 			top, _, _ := strings.Cut(name, "/")
 			one := collected{
 				ID: p.at + "::" + name, File: clipName(p.at), Name: clipName(name),
-				Leaves: state.leaving[top], Chained: chained, Races: races, Quick: !state.long, Slow: state.slow >= slowTests, Checked: state.checked, Single: state.single,
+				Leaves: state.leaving[top], Chained: chained, Races: races, Quick: !state.long, Slow: state.slow >= slowTests, Checked: state.checked, Single: state.single, Watch: state.watch(),
 			}
 			if !slices.Contains(names, top) {
 				one.Error = fmt.Sprintf("there is no such test in %s: %s is mistyped, or its file needs other tags (-- -tags)", p.at, clipName(top))

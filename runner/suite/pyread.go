@@ -20,7 +20,7 @@ const (
 )
 
 var (
-	pyShared = regexp.MustCompile(`fixture\([^)]*scope ?= ?["'](?:class|module|package|session)[^)]*\)\s+(?:async )?def (\w+)\(`)
+	pyShared = regexp.MustCompile(`fixture\([^)]*scope ?= ?["'](class|module|package|session)[^)]*\)\s+(?:async )?def (\w+)\(`)
 	pyParam  = regexp.MustCompile(`[(,] *(\w+)(=?)`)
 	// pySkipsIf has a condition that is a string. Pytest evaluates that when the test begins.
 	pySkipsIf = regexp.MustCompile(`skipif\((?:"([^"]+)"|'([^']+)')`)
@@ -151,7 +151,7 @@ func fixturesIn(root *os.Root, dir string, known map[string][]string) []string {
 
 func sharedFixtures(text string) (names []string) {
 	for _, m := range pyShared.FindAllStringSubmatch(text, -1) {
-		names = append(names, m[1])
+		names = append(names, m[2])
 	}
 	return names
 }

@@ -57,6 +57,8 @@ type collected struct {
 	Marked  bool   `json:"marked"`
 	Excused bool   `json:"excused"`
 	Steady  bool   `json:"steady"`
+
+	Watch labmesh.Watch `json:"watch"`
 	besides
 }
 
@@ -300,7 +302,7 @@ func readCollected(body io.Reader) (list suite.List, err error) {
 		default:
 			list.Cases = append(list.Cases, suite.Case{
 				ID: c.ID, File: c.File, Name: c.Name, Params: c.Params, Skipped: c.Skipped, Marked: c.Marked, Excused: c.Excused, Tie: c.Tie,
-				Signs: suite.Signs{Steady: c.Steady, Leaves: c.Leaves, Chained: c.Chained, Joins: c.Joins, Races: c.Races, Quick: c.Quick, Slow: c.Slow, Checked: c.Checked, Single: c.Single},
+				Signs: suite.Signs{Steady: c.Steady, Leaves: c.Leaves, Chained: c.Chained, Joins: c.Joins, Races: c.Races, Quick: c.Quick, Slow: c.Slow, Checked: c.Checked, Single: c.Single, Watch: c.Watch},
 			})
 		}
 	}

@@ -84,6 +84,7 @@ func (r *runner) ended(t *task, info api.Task, message string, cause labmesh.Cau
 		r.queue.SetWorkers(r.others.workers())
 	}
 	filesLost := cause == labmesh.CauseWorkerLost || cause.Recalled() || cause == labmesh.CauseDisk && len(r.fleet.full) <= fullDisksMax
+	end.Cut = filesLost
 	end.Void = r.cfg.Outputs && filesLost && t.chunk.Try == 1 && r.queue.Stopped() == ""
 	if r.fleet.unable(t.chunk.Worker, cause, message) {
 		end = suite.End{Cause: labmesh.CausePreempted} // that counts against no test

@@ -95,7 +95,7 @@ func (l *link) records() (chunks []chunkRecords, err error) {
 // resume gives a queue such records; see [Tests.Outputs].
 func resume(q *suite.Queue, chunks []chunkRecords, outputs bool) (ran []Ran) {
 	for _, c := range chunks {
-		q.Resumed(c.Source, c.cases, time.Now())
+		q.Resumed(c.Source, c.cases, c.broke != "", time.Now())
 		ran = append(ran, Ran{Source: c.Source, Error: c.broke, void: c.broke != "" && outputs && c.cases[0].Try <= 1})
 	}
 	return ran
