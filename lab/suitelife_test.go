@@ -116,7 +116,7 @@ def test_long(): time.sleep(600)
 			must.Do(t, m.Nodes[at].Kill())
 			left = m.Nodes[(at+1)%len(m.Nodes)]
 			if attempts > 1 {
-				hasRows(t, left, "SELECT 1 FROM distributed_tasks WHERE starts_with(task_id, '" + id + ".2-')")
+				hasRows(t, left, "SELECT 1 FROM distributed_tasks WHERE starts_with(task_id, '"+id+".2-')")
 			}
 			typedIn(t, left, dir, 0, "cancel", id)
 

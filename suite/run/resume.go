@@ -138,7 +138,8 @@ func Ended(ctx context.Context, cfg Config) (*Report, error) {
 	}
 	r.queue = suite.New(cases, suite.Options{Retries: cfg.Retries, Quarantined: func(id string) bool { return cfg.Quarantine.Holds(id, r.link.began) }})
 	r.ran = resume(r.queue, chunks, false)
-	r.queue.Stop(FromLedger)
 	r.fleet.look() // for the names of machines
-	return r.report(), nil
+	rep := r.report()
+	rep.Stopped = FromLedger
+	return rep, nil
 }
