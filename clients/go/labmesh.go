@@ -133,6 +133,7 @@ type (
 	Use             = now.Use
 	UseKeys         = now.UseKeys
 	WakeTasks       = now.WakeTasks
+	Watch           = now.Watch
 	Webhook         = now.Webhook
 	WebhookMessage  = now.WebhookMessage
 	Worker          = now.Worker
@@ -329,10 +330,13 @@ const (
 	TooLarge            = now.TooLarge
 	UmaskVariable       = now.UmaskVariable
 	Unavailable         = now.Unavailable
+	Unwatched           = now.Unwatched
 	UsePeriod           = now.UsePeriod
 	VisibleVariable     = now.VisibleVariable
 	WaitsAfter          = now.WaitsAfter
 	WaitsWithin         = now.WaitsWithin
+	WatchFile           = now.WatchFile
+	WatchSession        = now.WatchSession
 	WebhookDropped      = now.WebhookDropped
 	WebhookSet          = now.WebhookSet
 	WebhooksMax         = now.WebhooksMax
