@@ -178,7 +178,7 @@ func (r *ready) over(exit process.Exit, err error) (process.Exit, error) {
 		}
 		return exit, startProblem(r.name, r.path, err)
 	}
-	if p := r.why(); p != nil {
+	if p := r.why(); p != nil && (!exit.Stopped || p.cause == labmesh.CauseProgram) { // a stop may end the sandbox before it is made
 		return exit, p
 	}
 	return exit, nil
