@@ -116,7 +116,7 @@ def test_long(): time.sleep(600)
 			must.Do(t, m.Nodes[at].Kill())
 			left = m.Nodes[(at+1)%len(m.Nodes)]
 			if attempts > 1 {
-				hasRows(t, left, "SELECT 1 FROM distributed_tasks WHERE starts_with(task_id, '"+id+".2-')")
+				hasRowsAfterLoss(t, left, "SELECT 1 FROM distributed_tasks WHERE starts_with(task_id, '"+id+".2-')")
 			}
 			typedIn(t, left, dir, 0, "cancel", id)
 
@@ -165,7 +165,7 @@ def test_waits():
 				must.Do(t, runs.Kill())
 				takesAlone(t, m, left, left)
 			}
-			hasRows(t, left, "FROM distributed_tasks JOIN test_results USING (task_id) WHERE status IN ('cancelled', 'failed')")
+			hasRowsAfterLoss(t, left, "FROM distributed_tasks JOIN test_results USING (task_id) WHERE status IN ('cancelled', 'failed')")
 			must.Do(t, os.WriteFile(gate, nil, 0o600))
 			if page, _ := typedIn(t, left, dir, 1, "test", "--follow", id); !strings.Contains(page, "assert not [1]") {
 				t.Error(page)
@@ -185,6 +185,14 @@ func takesAlone(t *testing.T, m *lab.Mesh, via, n *lab.Node) {
 
 // hasRows waits for a query to find something.
 func hasRows(t *testing.T, n *lab.Node, sql string) {
+	t.Helper()
+	until(t, time.Minute, sql, func() bool {
+		return len(must.Get(n.Client().Query(t.Context(), api.QueryRequest{SQL: sql}))(t).Rows) > 0
+	})
+}
+
+// hasRowsAfterLoss does so while the mesh may have no leader.
+func hasRowsAfterLoss(t *testing.T, n *lab.Node, sql string) {
 	t.Helper()
 	until(t, time.Minute, sql, func() bool {
 		reply, err := n.Client().Query(t.Context(), api.QueryRequest{SQL: sql})

@@ -1,12 +1,10 @@
 package main
 
 import (
-	"bytes"
 	"sync"
-)
 
-// newsLineMax bounds a line of news. None of ours is nearly as long.
-const newsLineMax = 64 << 10
+	"github.com/labmesh/labmesh/bench"
+)
 
 // news passes on the whole lines by which a suite or a benchmark says how far it is. Unlike the output of a program they are
 // not kept: what the next attempt says is wanted at once, and need not be what the last one said.
@@ -15,7 +13,7 @@ type news struct {
 	once bool // what an earlier attempt has said is left out
 
 	mu      sync.Mutex
-	rest    []byte
+	lines   bench.Lines
 	attempt int            // how many came before this one
 	first   map[string]int // the attempt that first said a line
 }
@@ -23,15 +21,8 @@ type news struct {
 func (w *news) Write(p []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for part := range bytes.Lines(p) {
-		part, whole := bytes.CutSuffix(part, []byte("\n"))
-		w.rest = append(w.rest, part[:min(len(part), newsLineMax-len(w.rest))]...)
-		if whole {
-			w.pass(string(w.rest))
-			w.rest = w.rest[:0]
-		}
-	}
-	return len(p), nil
+	w.lines.Each = w.pass
+	return w.lines.Write(p)
 }
 
 func (w *news) pass(line string) {
@@ -52,6 +43,6 @@ func (w *news) pass(line string) {
 func (w *news) anew() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.rest = nil
+	w.lines = bench.Lines{}
 	w.attempt++
 }

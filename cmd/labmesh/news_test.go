@@ -46,13 +46,13 @@ func TestNewsComeInWholeLinesOfBoundedLength(t *testing.T) {
 	t.Parallel()
 	var got []string
 	w := news{line: func(line string) { got = append(got, line) }}
-	long := strings.Repeat("x", newsLineMax)
-	for _, part := range []string{"a", "b\n\nc", "\n" + long, "more\nd\nhalf"} {
+	long := strings.Repeat("x", 64<<10)
+	for _, part := range []string{"a", "b\r\n\nc", "\n" + long, "\n" + long, "more\nd\nhalf"} {
 		_, _ = w.Write([]byte(part))
 	}
 	w.anew()
 	_, _ = w.Write([]byte("d\n"))
-	if want := []string{"ab", "", "c", long, "d", "d"}; !slices.Equal(got, want) {
+	if want := []string{"ab", "", "c", long, "", "d", "d"}; !slices.Equal(got, want) {
 		t.Errorf("got %.10q", got)
 	}
 }

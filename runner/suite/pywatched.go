@@ -14,10 +14,9 @@ import (
 // it does not, so they must run again. This is a guess from the text, and a wrong yes costs only that.
 
 var (
-	pyFileEnds = regexp.MustCompile(`^(tearDown(Module|Class)|teardown_(module|class))$`)
-	pyRunEnds  = regexp.MustCompile(`^pytest_(sessionfinish|terminal_summary|unconfigure)$`)
-	pyLater    = regexp.MustCompile(`(atexit\.register|add(?:Module|Class)Cleanup)\(([\w.]+)`)
-	pyObjects  = regexp.MustCompile(`assert|verify|raise |fail\(|exit\(|(exitstatus|testsfailed) ?[+|]?= ?([1-9]|.*FAILED)`)
+	pyRunEnds = regexp.MustCompile(`^pytest_(sessionfinish|terminal_summary|unconfigure)$`)
+	pyLater   = regexp.MustCompile(`(atexit\.register|add(?:Module|Class)Cleanup)\(([\w.]+)`)
+	pyObjects = regexp.MustCompile(`assert|verify|raise |fail\(|exit\(|(exitstatus|testsfailed) ?[+|]?= ?([1-9]|.*FAILED)`)
 )
 
 // watches tells what checks the tests of files at an end. It keeps that of each directory's conftest.py, with those above it.
@@ -67,7 +66,7 @@ func (p *pyFile) watch(text string) (widest labmesh.Watch) {
 		case strings.HasPrefix(f.name, "test"):
 		case pyRunEnds.MatchString(f.name):
 			watch = labmesh.WatchSession
-		case pyFileEnds.MatchString(f.name):
+		case pyDown.MatchString(f.name):
 			watch = labmesh.WatchFile
 		case fixtures[f.name] != labmesh.Unwatched:
 			watch, lines = fixtures[f.name], f.tearDown()
