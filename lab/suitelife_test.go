@@ -137,20 +137,25 @@ def test_long(): time.sleep(600)
 func TestACheckAtTheEndSeesTheTestsOfAChunkThatWasCut(t *testing.T) {
 	t.Parallel()
 	pythonFor(t, "pytest")
-	for name, ofSuite := range map[string]bool{"the node of its suite": true, "its worker": false} {
+	for name, c := range map[string]struct {
+		ofSuite bool
+		in      string
+	}{"the node of its suite": {true, "conftest.py"}, "its worker": {false, "conftest.py"}, "its worker, and a plugin checks": {false, "plugin.py"}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			m, gate := start(t, lab.Config{Nodes: 3, Slots: 1}), filepath.Join(t.TempDir(), "gate")
-			dir := projectOf(t, map[string]string{"app.py": "open_files = []\ndef work(): open_files.append(1)\n", "conftest.py": `import app, pytest
+			files := map[string]string{"app.py": "open_files = []\ndef work(): open_files.append(1)\n", "conftest.py": "pytest_plugins = ['plugin']\n", "test_a.py": `import app, os, time
+def test_leaks(): app.work()
+def test_waits():
+    while not os.path.exists(os.environ['GATE']): time.sleep(.05)
+`}
+			files[c.in] = `import app, pytest
 @pytest.fixture(scope='session', autouse=True)
 def closes():
     yield
     assert not app.open_files
-`, "test_a.py": `import app, os, time
-def test_leaks(): app.work()
-def test_waits():
-    while not os.path.exists(os.environ['GATE']): time.sleep(.05)
-`})
+`
+			dir := projectOf(t, files)
 			host, runs, left := m.Nodes[1], m.Nodes[2], m.Nodes[0]
 			takesAlone(t, m, left, host)
 			busy, _ := typedIn(t, left, dir, 0, "run", "--detach", "sleep", "600")
@@ -159,7 +164,7 @@ def test_waits():
 			takesAlone(t, m, left, runs)
 			typedIn(t, left, dir, 0, "cancel", busy)
 			hasRows(t, left, "FROM test_results WHERE name = 'test_leaks'")
-			if ofSuite {
+			if c.ofSuite {
 				must.Do(t, host.Kill())
 			} else {
 				must.Do(t, runs.Kill())

@@ -12,6 +12,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/output"
@@ -64,7 +65,7 @@ func (c *pyChunk) collectPython(ctx context.Context) (labmesh.Outcome, error) {
 	if cause, message, stopped := worker.Stopped(ctx); stopped && (!s.done || s.cancelled) {
 		return labmesh.Outcome{Cause: cause, Error: message}, nil
 	}
-	list := slices.Concat(chainedFiles(c.a.Work(), s.began, s.found.cases(s.found.items)), s.found.selfSkipped(c.chunk), s.found.errors(c.chunk))
+	list := slices.Concat(s.found.read(c.a.Work(), s.began, s.found.items), s.found.selfSkipped(c.chunk), s.found.errors(c.chunk))
 	for _, l := range s.found.selfSkipped(c.chunk) {
 		c.record(verdict{file: l.File, name: l.Name, verdict: labmesh.TestSkipped, message: l.Skipped})
 	}
@@ -72,6 +73,11 @@ func (c *pyChunk) collectPython(ctx context.Context) (labmesh.Outcome, error) {
 		list = append(list, *e)
 	}
 	return c.keepCollected(list, s.found.has(&c.a))
+}
+
+// read are the cases with these ids, with what the sources below root say of them. No test has run before a time.
+func (f *found) read(root string, began time.Time, ids []string) []collected {
+	return watchedFiles(root, f.loaded, chainedFiles(root, began, f.cases(ids)))
 }
 
 // cases are the cases with these ids.
@@ -114,14 +120,14 @@ func (f *found) selfSkipped(c *chunk) (list []collected) {
 func (s *session) list() worker.Collected {
 	others := slices.Concat(s.found.selfSkipped(s.c.chunk), s.found.errors(s.c.chunk))
 	f := found{ties: maps.Clone(s.found.ties), marked: maps.Clone(s.found.marked), excused: maps.Clone(s.found.excused), modules: s.found.modules, python: s.found.python, imported: s.found.imported, unrun: s.found.unrun,
-		deselected: s.found.deselected} // it is asked while the session goes on
+		loaded: s.found.loaded, deselected: s.found.deselected} // it is asked while the session goes on
 	return func() ([]byte, error) {
 		ids, err := s.c.readListed()
 		if err != nil {
 			return nil, err
 		}
 		var b bytes.Buffer
-		err = encodeCollected(&b, s.c.a.Secrets, append(chainedFiles(s.c.a.Work(), s.began, f.cases(ids)), others...), f.has(&s.c.a))
+		err = encodeCollected(&b, s.c.a.Secrets, append(f.read(s.c.a.Work(), s.began, ids), others...), f.has(&s.c.a))
 		return b.Bytes(), err
 	}
 }

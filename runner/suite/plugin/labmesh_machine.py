@@ -9,6 +9,7 @@ if TYPE_CHECKING:
     from pytest import Config, Item
 
 MODULES_MAX = 10000
+LOADED_MAX = 3000  # events.go reads lines of 1 MiB
 
 
 def modules(root: str) -> "list[str]":
@@ -21,12 +22,24 @@ def modules(root: str) -> "list[str]":
     return sorted(names)[:MODULES_MAX]
 
 
-def built(root: str) -> "list[str]":
-    """The modules of the suite at root that were imported, and that another worker may lack: they are compiled, or an installation adds them."""
+def imported() -> "dict[str, str]":
+    """The files of the modules that were imported, by their names."""
     files = {}
     for name, module in list(sys.modules.items()):
         with contextlib.suppress(Exception):  # anything may be there
             files[name] = "" + object.__getattribute__(module, "__dict__")["__file__"]  # a lazy one stays so
+    return files
+
+
+def loaded(root: str) -> "list[str]":
+    """The sources of the suite at root that were imported. pywatched.go looks into them."""
+    top = os.path.join(root, "")
+    return [file[len(top):] for file in imported().values() if file.startswith(top) and file.endswith(".py")][:LOADED_MAX]
+
+
+def built(root: str) -> "list[str]":
+    """The modules of the suite at root that were imported, and that another worker may lack: they are compiled, or an installation adds them."""
+    files = imported()
     sent = {name for name, file in files.items() if file.startswith(os.path.join(root, ""))}
     return [name for name, file in files.items() if name.partition(".")[0] in sent and (name not in sent or file.endswith(".so"))][:MODULES_MAX]
 
