@@ -47,6 +47,9 @@ var (
 // LastWords ends a line that says how a program ended. What that printed last follows.
 const LastWords = "; its last words:"
 
+// NoneChosen is a line in the message of what is skipped in a run that has failed only since it had no test to run.
+const NoneChosen = "the command has found no test to run in its files"
+
 // Stated is a line from which Reason takes a reason: for a message that has lost its own by a cut.
 func Stated(reason string) string {
 	const most = 500

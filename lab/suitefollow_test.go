@@ -34,6 +34,21 @@ func projectOf(t *testing.T, files map[string]string) string {
 	return dir
 }
 
+// TestAFilterOfACommandFailsASuiteOnlyWhereItLeavesNoTestAtAll: pytest ends with 5 for each file without one.
+func TestAFilterOfACommandFailsASuiteOnlyWhereItLeavesNoTestAtAll(t *testing.T) {
+	t.Parallel()
+	pythonFor(t, "pytest")
+	n := start(t, lab.Config{Nodes: 1}).Nodes[0]
+	dir := projectOf(t, map[string]string{"test_a.py": "import pytest\ndef test_good(): pass\ndef test_absent(): pytest.skip()\n", "test_b.py": "def test_bad(): assert 0\n"})
+	for filter, code := range map[string]int{"good": 0, "absent": 0, "bad": 1, "nothing": 1} {
+		id, _ := typedIn(t, n, dir, 0, "test", "--detach", "--command", "python3 -m pytest -k "+filter+" --junitxml {junit} {file}", "test_a.py", "test_b.py")
+		if page, said := typedIn(t, n, dir, code, "test", "--follow", id); strings.Contains(page, "with errors") || strings.Contains(said, "check its filter") != (filter == "nothing") {
+			t.Errorf("-k %s:\n%s\n%s", filter, page, said)
+		}
+		typedIn(t, n, dir, code, "wait", id)
+	}
+}
+
 // TestTooLittleCoverageFailsASuiteThatNobodyFollows: pytest alone counts 8 of 10 statements and branches.
 func TestTooLittleCoverageFailsASuiteThatNobodyFollows(t *testing.T) {
 	t.Parallel()

@@ -289,7 +289,7 @@ func (p *page) slowest(n int) {
 // suiteSummary is the last line.
 func suiteSummary(a *app, rep *suiterun.Report) string {
 	colour := green
-	if !rep.OK() {
+	if !rep.OK() || rep.NoneChosen() {
 		colour = red
 	} else if rep.Counts.Flaky+rep.Counts.Quarantined > 0 {
 		colour = yellow

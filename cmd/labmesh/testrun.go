@@ -229,6 +229,8 @@ func suiteVerdict(rep *suiterun.Report, p testPlan, err error) error {
 		return usagef("no tests were found in %s (%s): check the paths and the selection", p.Name, p.Framework)
 	case !rep.OK():
 		return exitError{exitFailed, ""}
+	case rep.NoneChosen():
+		return exitError{exitFailed, "the command has found no test to run in any file: check its filter"}
 	case rep.OnlySkippedFiles():
 		return usagef("no tests ran in %s: each of its files skipped itself; -rs says why", p.Name)
 	}

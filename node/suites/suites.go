@@ -118,7 +118,7 @@ func (r *Runner) Run(ctx context.Context, a worker.Attempt) labmesh.Outcome {
 
 // outcome is how the task of a suite ends.
 func outcome(ctx context.Context, rep *run.Report, err error) labmesh.Outcome {
-	ran := rep.Counts.Total > 0 && !rep.OnlySkippedFiles() || rep.Spared
+	ran := rep.Counts.Total > 0 && !rep.OnlySkippedFiles() && !rep.NoneChosen() || rep.Spared
 	o := labmesh.Outcome{OK: err == nil && rep.OK() && ran && rep.LowCoverage == "", Cause: labmesh.CauseTests, Seconds: rep.Took.Seconds()}
 	result := Result{Suite: rep.ID, Counts: rep.Counts, Errors: len(rep.Errors), Stopped: rep.Stopped}
 	size := 0
@@ -139,7 +139,7 @@ func outcome(ctx context.Context, rep *run.Report, err error) labmesh.Outcome {
 		o.Cause, o.Error = cause, message
 	case err != nil:
 		o.Error = err.Error()
-	case rep.Counts.Total == 0 && len(rep.Errors) == 0:
+	case rep.Counts.Total == 0 && len(rep.Errors) == 0 || rep.NoneChosen():
 		o.Error = "no tests were found: check the paths and the selection"
 	case rep.OnlySkippedFiles():
 		o.Error = "no tests ran: each file skipped itself"

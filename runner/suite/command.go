@@ -34,6 +34,7 @@ type commandRun struct {
 	cut     bool               // it was stopped from here: a failure in its report may be of that
 	outside bool               // its report has what failed outside of tests
 	well    bool               // it has ended with 0
+	none    bool               // see [commandRun.foundNone]
 	bad     int                // verdicts before it
 	names   map[[2]string]int  // how many cases had one, by file and name
 	seconds map[string]float64 // that its cases took, by file
@@ -123,6 +124,7 @@ func (c *commandRun) run(ctx context.Context) (labmesh.Outcome, error) {
 		return c.unfinished(ctx), nil
 	}
 	c.well = exit.Code == 0 && exit.Signal == 0 && !exit.Stopped
+	c.none = c.foundNone(exit)
 	seen, err := c.readReport(c.out.endOf(output.Stdout, printedMax))
 	if c.judge(exit, seen, err); err == nil {
 		c.took(time.Since(began).Seconds())
@@ -178,15 +180,22 @@ func (c *commandRun) unfinished(ctx context.Context) labmesh.Outcome {
 	return o
 }
 
-// readReport puts a report among the files to keep, records its test cases and
+// keepReport puts the report among the files to keep, and says where it is there.
+func (c *commandRun) keepReport() (string, error) {
+	kept := filepath.Join(c.a.Keep(), c.kept)
+	if info, err := os.Lstat(c.report); err == nil && (info.Mode().IsRegular() || info.IsDir()) { // else it was moved, as by an earlier life of this worker
+		return kept, errors.Join(os.MkdirAll(c.a.Keep(), 0o700), os.Rename(c.report, kept))
+	}
+	return kept, nil
+}
+
+// readReport keeps a report, records its test cases and
 // returns the files that they are of. What the run has printed fills the gaps in the reports of Node, Deno and Meson.
 func (c *commandRun) readReport(printed string) (seen map[string]bool, err error) {
 	seen = map[string]bool{}
-	kept := filepath.Join(c.a.Keep(), c.kept)
-	if info, err := os.Lstat(c.report); err == nil && (info.Mode().IsRegular() || info.IsDir()) { // else an earlier life of this worker has moved it
-		if err := errors.Join(os.MkdirAll(c.a.Keep(), 0o700), os.Rename(c.report, kept)); err != nil {
-			return seen, err
-		}
+	kept, err := c.keepReport()
+	if err != nil {
+		return seen, err
 	}
 	log, hide := span(output.Stdout, c.out.from[output.Stdout], c.a.Output.Size(output.Stdout)), output.NewRedactor(c.a.Secrets)
 	take := func(t junit.Result) {
@@ -202,6 +211,9 @@ func (c *commandRun) readReport(printed string) (seen map[string]bool, err error
 			v.message = strings.TrimSpace(c.out.perlDied() + "\n" + v.message)
 		case v.verdict.Bad() && v.name == "" && strings.HasPrefix(v.message, nodeFileFailed):
 			v.message = strings.TrimSpace(c.out.fileSays(t) + "\n" + v.message)
+		}
+		if c.none {
+			v.message = strings.TrimSpace(v.message + "\n" + junit.NoneChosen)
 		}
 		v.name = c.numbered(v.file, v.name)
 		v.log = log

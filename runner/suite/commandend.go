@@ -22,6 +22,9 @@ func (c *commandRun) judge(exit process.Exit, seen map[string]bool, err error) {
 	how, bad := ending(exit, nil), c.badCases()-c.bad
 	v := verdict{verdict: labmesh.TestError}
 	switch {
+	case c.none:
+		c.skipFiles(seen)
+		return
 	case exit.Stopped:
 		v.verdict, v.seconds = labmesh.TestTimeout, c.conf.CaseTimeout
 		v.message = fmt.Sprintf("%s was ended%s: %s%s", c.called(), c.out.whileRunning(), cmp.Or(c.late, "it took too long"), c.out.saidLast())
@@ -75,18 +78,22 @@ func (c *commandRun) crashed(exit process.Exit) string {
 
 // blame gives a verdict to the files of which no test was seen, or else to the program.
 func (c *commandRun) blame(v verdict, seen map[string]bool) {
-	told := false
-	for _, f := range c.files {
-		if !seen[f] && !seen["./"+f] {
-			v.file, told = f, true
-			c.record(v)
-		}
-	}
-	if !told {
+	if !c.giveUnseen(v, seen) {
 		v.file, v.name = "", filepath.Base(c.name)
 		if len(c.files) == 1 {
 			v.file = c.files[0]
 		}
 		c.record(v)
 	}
+}
+
+// giveUnseen gives a verdict to the files of which no test was seen, and reports whether there are such.
+func (c *commandRun) giveUnseen(v verdict, seen map[string]bool) (told bool) {
+	for _, f := range c.files {
+		if !seen[f] && !seen["./"+f] {
+			v.file, told = f, true
+			c.record(v)
+		}
+	}
+	return told
 }
