@@ -41,7 +41,7 @@ func TestAFilterOfACommandFailsASuiteOnlyWhereItLeavesNoTestAtAll(t *testing.T) 
 	n := start(t, lab.Config{Nodes: 1}).Nodes[0]
 	dir := projectOf(t, map[string]string{"test_a.py": "import pytest\ndef test_good(): pass\ndef test_absent(): pytest.skip()\n", "test_b.py": "def test_bad(): assert 0\n"})
 	for filter, code := range map[string]int{"good": 0, "absent": 0, "bad": 1, "nothing": 1} {
-		id, _ := typedIn(t, n, dir, 0, "test", "--detach", "--command", "python3 -m pytest -k "+filter+" --junitxml {junit} {file}", "test_a.py", "test_b.py")
+		id, _ := typedIn(t, n, dir, 0, "test", "--detach", "--command", "/usr/bin/python3 -m pytest -k "+filter+" --junitxml {junit} {file}", "test_a.py", "test_b.py")
 		if page, said := typedIn(t, n, dir, code, "test", "--follow", id); strings.Contains(page, "with errors") || strings.Contains(said, "check its filter") != (filter == "nothing") {
 			t.Errorf("-k %s:\n%s\n%s", filter, page, said)
 		}

@@ -32,6 +32,8 @@ func (c *commandRun) judge(exit process.Exit, seen map[string]bool, err error) {
 		v.verdict, v.message = labmesh.TestCrashed, c.crashed(exit)
 	case errors.Is(err, fs.ErrNotExist) && strings.Contains(c.out.lastWords(), "</testsuite"):
 		v.message = fmt.Sprintf("%s wrote no report, but printed one: put %s where it takes the path for JUnit XML, or end it with >%[2]s\nit ended with %s", c.called(), junitHere, how)
+	case errors.Is(err, fs.ErrNotExist) && c.well && bunRanNone.MatchString(c.out.plainEnd(stderrKept)):
+		return
 	case errors.Is(err, fs.ErrNotExist):
 		v.message = c.unreported(exit)
 	case err != nil:

@@ -24,10 +24,13 @@ type noneChosen struct {
 
 var noneChosenBy = []noneChosen{
 	{code: 5, command: `\bpy\.?test\b`},
-	{code: 5, printed: `(?m)^=+ test session starts =+$`},                                   // pytest below a script
-	{code: 5, printed: `(?m)^Ran 0 tests in `, unreported: true},                            // unittest
-	{code: 252, printed: `(?m)^\[ ERROR \] Suite '.*' contains no tests`, unreported: true}, // Robot Framework
-	{code: 1, printed: `(?m)^error: regex ".*" matched 0 tests\.`},                          // Bun
+	{code: 5, printed: `(?m)^=+ test session starts =+$`},                                                       // pytest below a script
+	{code: 5, printed: `(?m)^Ran 0 tests in `, unreported: true},                                                // unittest
+	{code: 252, printed: `(?m)^\[ ERROR \] Suite '.*' contains no tests matching `, unreported: true},           // Robot Framework
+	{code: 1, printed: `(?m)^error: regex ".*" matched 0 tests\.`},                                              // Bun
+	{code: 2, printed: `(?m)^Incomplete: No specs found$`, unreported: true},                                    // Jasmine
+	{code: 1, printed: `^\s*Class \S+ declared in .* is abstract\s*$`, unreported: true},                        // PHPUnit 9
+	{code: 1, printed: `(?ms)^(All examples were filtered out|No examples found\.)$.*^0 examples, 0 failures$`}, // RSpec
 	{code: 1, command: `\bmocha\b.* --fail-zero\b`, printed: `^\s*$`},
 	// Playwright says the same below the error of a file, and of files that its configuration leaves out for the path of their copy.
 	{code: 1, command: ` (--grep|--project|-[gG]\b)`, printed: `^\s*Error: No tests found\.?(\s+(Make sure|You may need) .*)*\s*$`},
@@ -65,3 +68,6 @@ func (c *commandRun) skipFiles(seen map[string]bool) {
 	}
 	c.giveUnseen(verdict{verdict: labmesh.TestSkipped, message: junit.NoneChosen}, seen)
 }
+
+// bunRanNone ends the output of Bun for files without tests, of which it writes no report.
+var bunRanNone = regexp.MustCompile(`(?m)^Ran 0 tests across \d+ files?\.`)
