@@ -261,6 +261,8 @@ type testPlan struct {
 	foreign  bool            // and with another key
 	settings detect.Settings // of pytest
 	appended bool            // its command ends with arguments that came after --
+	setUps   []string        // files that were named, and are in its command instead
+	hooked   string          // see [detect.Suite.SetUps]
 }
 
 // plan finds out what is to be run, and how.
@@ -278,6 +280,9 @@ func (f *testFlags) plan(words, rest []string) (p testPlan, err error) {
 			return p, usagef("-k: a --command chooses its tests itself: put it in there")
 		}
 	}
-	p.Suite, err = detect.Find(ask)
-	return p, err
+	if p.Suite, err = detect.Find(ask); err != nil {
+		return p, err
+	}
+	p.shareSetUps()
+	return p, nil
 }

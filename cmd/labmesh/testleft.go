@@ -43,6 +43,7 @@ func (r *testRun) noteDifferences(built, sources []string, uses detect.Uses) {
 	}
 	if p.Framework == suiterun.Command {
 		r.noteCommand()
+		r.noteSetUps()
 	}
 }
 

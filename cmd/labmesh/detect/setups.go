@@ -1,0 +1,36 @@
+package detect
+
+import (
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Mocha, Jasmine and RSpec load all files into one process, where one may set up or check the tests of all others.
+
+var (
+	oneProcess = regexp.MustCompile(`\b(mocha|jasmine|rspec)\b`)
+	describes  = regexp.MustCompile(`(?m)^\s*(\w+\.)?[xf]?(describe|context|suite|feature|it|test|specify)[ (.]`)
+	rootHook   = regexp.MustCompile(`(?m)^((before|after)(Each|All)?\(|(suiteSetup|suiteTeardown|setup|teardown)\(|RSpec\.configure\b)`)
+	setsGlobal = regexp.MustCompile(`(?m)^(global(This)?\.\w+ ?=|process\.env\.\w+ ?=|(chai|require\(.chai.\))\.(use|should)\(|jasmine\.)`)
+)
+
+// SetUps are those files of a command that seem to be there for the tests of the others, and have none. Hooked is the first with tests
+// whose hooks count for all files; "" where there is none.
+func (p *Suite) SetUps() (setUps []string, hooked string) {
+	if len(p.Files) < 2 || !oneProcess.MatchString(strings.Join(p.Command, " ")) {
+		return nil, ""
+	}
+	for _, file := range p.Files {
+		text := head(filepath.Join(p.Root, file))
+		switch hooks := rootHook.Match(text); {
+		case !hooks && !setsGlobal.Match(text):
+		case !describes.Match(text) && !slices.Contains(setUps, file):
+			setUps = append(setUps, file)
+		case hooks && hooked == "":
+			hooked = file
+		}
+	}
+	return setUps, hooked
+}
