@@ -12,7 +12,6 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"time"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/output"
@@ -65,7 +64,7 @@ func (c *pyChunk) collectPython(ctx context.Context) (labmesh.Outcome, error) {
 	if cause, message, stopped := worker.Stopped(ctx); stopped && (!s.done || s.cancelled) {
 		return labmesh.Outcome{Cause: cause, Error: message}, nil
 	}
-	list := slices.Concat(s.found.read(c.a.Work(), s.began, s.found.items), s.found.selfSkipped(c.chunk), s.found.errors(c.chunk))
+	list := slices.Concat(chainedFiles(c.a.Work(), s.began, s.found.loaded, s.found.cases(s.found.items)), s.found.selfSkipped(c.chunk), s.found.errors(c.chunk))
 	for _, l := range s.found.selfSkipped(c.chunk) {
 		c.record(verdict{file: l.File, name: l.Name, verdict: labmesh.TestSkipped, message: l.Skipped})
 	}
@@ -73,11 +72,6 @@ func (c *pyChunk) collectPython(ctx context.Context) (labmesh.Outcome, error) {
 		list = append(list, *e)
 	}
 	return c.keepCollected(list, s.found.has(&c.a))
-}
-
-// read are the cases with these ids, with what the sources below root say of them. No test has run before a time.
-func (f *found) read(root string, began time.Time, ids []string) []collected {
-	return watchedFiles(root, f.loaded, chainedFiles(root, began, f.cases(ids)))
 }
 
 // cases are the cases with these ids.
@@ -127,7 +121,7 @@ func (s *session) list() worker.Collected {
 			return nil, err
 		}
 		var b bytes.Buffer
-		err = encodeCollected(&b, s.c.a.Secrets, append(f.read(s.c.a.Work(), s.began, ids), others...), f.has(&s.c.a))
+		err = encodeCollected(&b, s.c.a.Secrets, append(chainedFiles(s.c.a.Work(), s.began, f.loaded, f.cases(ids)), others...), f.has(&s.c.a))
 		return b.Bytes(), err
 	}
 }

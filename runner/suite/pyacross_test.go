@@ -35,7 +35,7 @@ func TestFilesThatBuildOnOneAnotherAreChained(t *testing.T) {
 		for name, text := range map[string]string{"conftest.py": conftest, "state.py": "", "test_a.py": head + c.first, "test_b.py": head + "pass", "test_c.py": head + c.last} {
 			must.Do(t, os.WriteFile(filepath.Join(root, name), []byte(text), 0o600))
 		}
-		list := chainedFiles(root, time.Now(), []collected{{File: "test_a.py"}, {File: "test_b.py"}, {File: "test_c.py"}})
+		list := chainedFiles(root, time.Now(), nil, []collected{{File: "test_a.py"}, {File: "test_b.py"}, {File: "test_c.py"}})
 		if (list[2].Joins == "test_a.py") != c.want || list[0].Joins != list[2].Joins || list[1].Chained {
 			t.Errorf("%q, then %q: %+v", c.first, c.last, list)
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/runner/suite/handed"
 )
 
@@ -27,9 +28,9 @@ var (
 	pyKeeps = regexp.MustCompile(`(self\.__class__|type\(self\)|\w+)(\.\w+)?(\.setdefault\(|\.pop(?:left\(|\(0?)\))`)
 )
 
-// chainedFiles notes on the cases of a list, whose files are below root, where they are chained, and where their names are steady.
+// chainedFiles notes on the cases of a list, whose files are below root, where they are chained or watched, and where their names are steady.
 // No test has run before a time.
-func chainedFiles(root string, began time.Time, list []collected) []collected {
+func chainedFiles(root string, began time.Time, sources loaded, list []collected) []collected {
 	dir, err := os.OpenRoot(root)
 	if err != nil {
 		return list
@@ -39,6 +40,7 @@ func chainedFiles(root string, began time.Time, list []collected) []collected {
 	steady, modules, runs := map[string]bool{}, pyModules{dir, map[string]pyModule{}, map[string]*pyFile{}}, runsOf(list)
 	across := pyAcross{root: dir, leads: map[string]string{}, places: map[string]string{}}
 	sent := handed.NewSent(dir.FS(), began)
+	watched, watches := map[string]labmesh.Watch{}, newWatches(dir, sources, list)
 	var files []string
 	var wants []pyWant
 	for _, one := range list {
@@ -46,7 +48,7 @@ func chainedFiles(root string, began time.Time, list []collected) []collected {
 			text := pySource(dir, one.File)
 			file := readPython(text, fixturesIn(dir, path.Dir(one.File), shared))
 			chained[one.File] = file.chained(text, sent) || modules.chains(one.File, file, runs[one.File]) || numbered[one.File] && modules.byChance(one.File, file)
-			steady[one.File] = !modules.draws(one.File, file)
+			steady[one.File], watched[one.File] = !modules.draws(one.File, file), watches.of(one.File, text, file)
 			across.add(one.File, text, file)
 			files, wants = append(files, one.File), append(wants, modules.wantedBy(one.File, text, file)...)
 		}
@@ -54,7 +56,7 @@ func chainedFiles(root string, began time.Time, list []collected) []collected {
 	across.joinNumbered(list)
 	across.joinWanted(files, wants, sent)
 	for i, one := range list {
-		list[i].Joins, list[i].Steady = across.leads[one.File], steady[one.File]
+		list[i].Joins, list[i].Steady, list[i].Watch = across.leads[one.File], steady[one.File], watched[one.File]
 		list[i].Chained = chained[one.File] || list[i].Joins != ""
 	}
 	return list

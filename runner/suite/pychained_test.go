@@ -145,7 +145,7 @@ func FuzzAnyTextCanBeLookedAtForChains(f *testing.F) {
 		for _, name := range []string{"conftest.py", "test_a.py", "test_b.py"} {
 			must.Do(t, os.WriteFile(filepath.Join(root, name), []byte(text), 0o600))
 		}
-		chainedFiles(root, time.Now(), []collected{{File: "test_a.py", Name: "test_0"}, {File: "test_b.py"}})
+		chainedFiles(root, time.Now(), nil, []collected{{File: "test_a.py", Name: "test_0"}, {File: "test_b.py"}})
 	})
 }
 
@@ -157,7 +157,7 @@ func BenchmarkChainsOfAGeneratedFile(b *testing.B) {
 		must.Do(b, os.WriteFile(filepath.Join(root, "test_a.py"), []byte(text), 0o600))
 		b.Run(strconv.Itoa(lines), func(b *testing.B) {
 			for b.Loop() {
-				chainedFiles(root, time.Now(), []collected{{File: "test_a.py", Name: "test_0"}})
+				chainedFiles(root, time.Now(), nil, []collected{{File: "test_a.py", Name: "test_0"}})
 			}
 		})
 	}

@@ -120,20 +120,15 @@ func pyNear(name string, file *pyFile) []string {
 		return file.near
 	}
 	var paths []string
-	for _, word := range pyImported(file, " .,()") {
-		paths = append(paths, path.Join(path.Dir(name), word+".py"))
-	}
-	file.near = slices.Clip(append(paths, conftestsOf(name)...))
-	return file.near
-}
-
-// conftestsOf are the paths that the conftest.py above a file would have.
-func conftestsOf(name string) (paths []string) {
 	dir := path.Dir(name)
+	for _, word := range pyImported(file, " .,()") {
+		paths = append(paths, path.Join(dir, word+".py"))
+	}
 	for ; dir != path.Dir(dir); dir = path.Dir(dir) {
 		paths = append(paths, path.Join(dir, "conftest.py"))
 	}
-	return append(paths, path.Join(dir, "conftest.py"))
+	file.near = slices.Clip(append(paths, path.Join(dir, "conftest.py")))
+	return file.near
 }
 
 // pyImported are the words in the imports of a file, between some characters.

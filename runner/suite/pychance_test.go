@@ -24,7 +24,7 @@ func TestNumberedTestsThatChanceOrdersStayTogether(t *testing.T) {
 		root := t.TempDir()
 		must.Do(t, os.WriteFile(filepath.Join(root, "test_a.py"), []byte(text+"\ndef test_a(p): pass\n"), 0o600))
 		for id, numbered := range map[[2]string]bool{{"test_a", "x-p0"}: true, {"T::test_a_0"}: true, {"test_a", "10-cuda:0-1.0"}: false} {
-			if got := chainedFiles(root, time.Now(), []collected{{File: "test_a.py", Name: id[0], Params: id[1]}})[0].Chained; got != (want && numbered) {
+			if got := chainedFiles(root, time.Now(), nil, []collected{{File: "test_a.py", Name: id[0], Params: id[1]}})[0].Chained; got != (want && numbered) {
 				t.Errorf("%s\nwith %s is a chain: %v", text, id, got)
 			}
 		}
@@ -52,7 +52,7 @@ func TestNumberedTestsThatAnotherModuleShufflesStayTogether(t *testing.T) {
 			must.Do(t, os.MkdirAll(filepath.Join(root, filepath.Dir(name)), 0o700))
 			must.Do(t, os.WriteFile(filepath.Join(root, name), []byte(text), 0o600))
 		}
-		if got := chainedFiles(root, time.Now(), []collected{{File: "tests/test_a.py", Name: "test_a", Params: "p0"}})[0].Chained; got != c.want {
+		if got := chainedFiles(root, time.Now(), nil, []collected{{File: "tests/test_a.py", Name: "test_a", Params: "p0"}})[0].Chained; got != c.want {
 			t.Errorf("%+v is a chain: %v", c, got)
 		}
 	}
@@ -73,7 +73,7 @@ func TestNamesAreSteadyUnlessNumbersAreDrawn(t *testing.T) {
 			must.Do(t, os.Mkdir(filepath.Join(root, "tests"), 0o700))
 			must.Do(t, os.WriteFile(filepath.Join(root, "tests/test_a.py"), []byte("from .cases import N\n"), 0o600))
 			must.Do(t, os.WriteFile(filepath.Join(root, name), []byte(text+"\ndef test_a(p): pass\n"), 0o600))
-			if got := chainedFiles(root, time.Now(), []collected{{File: "tests/test_a.py", Name: "test_a", Params: "3"}})[0].Steady; got != steady {
+			if got := chainedFiles(root, time.Now(), nil, []collected{{File: "tests/test_a.py", Name: "test_a", Params: "3"}})[0].Steady; got != steady {
 				t.Errorf("%s\nin %s is steady: %v", text, name, got)
 			}
 		}

@@ -16,7 +16,6 @@ import (
 // Bytes that are looked at.
 const (
 	pySourceMax    = 2 << 20
-	pySourcesMax   = 128 << 20 // of all files that are held at once
 	pySignatureMax = 4 << 10
 )
 

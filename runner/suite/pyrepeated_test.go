@@ -37,7 +37,7 @@ func isChained(t *testing.T, text string, ids ...string) bool {
 	for i := range ids {
 		ids[i] = "test_a.py::" + ids[i]
 	}
-	return chainedFiles(root, time.Now(), new(found).cases(ids))[0].Chained
+	return chainedFiles(root, time.Now(), nil, new(found).cases(ids))[0].Chained
 }
 
 // oneTest is a file whose only test has these lines, parted by "; ".

@@ -40,7 +40,7 @@ func TestFilesThatPassAFileOnAreOneChain(t *testing.T) {
 		for name, text := range map[string]string{"conftest.py": conftest, "test_a.py": c.first, "test_b.py": "def test_b(): pass", "test_c.py": c.last} {
 			must.Do(t, os.WriteFile(filepath.Join(root, name), []byte(strings.ReplaceAll(text, "; ", "\n    ")), 0o600))
 		}
-		list := chainedFiles(root, time.Now(), []collected{{File: "test_a.py"}, {File: "test_b.py"}, {File: "test_c.py"}})
+		list := chainedFiles(root, time.Now(), nil, []collected{{File: "test_a.py"}, {File: "test_b.py"}, {File: "test_c.py"}})
 		if (list[2].Joins == "test_a.py") != c.want || list[0].Chained != c.want || list[1].Chained {
 			t.Errorf("%+v: %+v", c, list)
 		}
@@ -56,7 +56,7 @@ func TestAFileThatATestHasJustMadeDoesNotCountAsSent(t *testing.T) {
 	} {
 		must.Do(t, os.WriteFile(filepath.Join(root, name), []byte(text), 0o600))
 	}
-	if list := chainedFiles(root, began, []collected{{File: "test_a.py"}, {File: "test_b.py"}}); list[1].Joins != "test_a.py" {
+	if list := chainedFiles(root, began, nil, []collected{{File: "test_a.py"}, {File: "test_b.py"}}); list[1].Joins != "test_a.py" {
 		t.Errorf("%+v", list)
 	}
 }

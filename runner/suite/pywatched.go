@@ -21,65 +21,60 @@ var (
 	pyObjects = regexp.MustCompile(`assert|verify|raise |fail\(|exit\(|(exitstatus|testsfailed) ?[+|]?= ?([1-9]|.*FAILED)`)
 )
 
-// watches looks for such checks in the sources of a project.
+// loaded are the sources of a project that an interpreter has imported, and whether each knows of tests or exit handlers.
+type loaded map[string]bool
+
+// watches tells what checks the tests of files at an end.
 type watches struct {
-	texts   map[string]string        // by path
-	files   map[string]*pyFile       // those that were needed
-	defines map[string][]string      // the paths that define a function, once one was looked for
-	of      map[string]labmesh.Watch // the widest check in a path
+	root    *os.Root
+	all     labmesh.Watch            // by other modules, such as plugins
+	dirs    map[string]labmesh.Watch // by the conftest.py of each directory, with those above it
+	modules map[string][]string      // loaded sources, by the last word of their names
+	objects map[string][]string      // the functions of some of these that may fail the tests
 }
 
-// watchedFiles notes on the cases of a list, whose files are below root, the widest check that follows them. Loaded are the sources
-// that the interpreter has imported. What is neither a test file nor a conftest.py may be a plugin, and counts for all.
-func watchedFiles(root string, loaded []string, list []collected) []collected {
-	dir, err := os.OpenRoot(root)
-	if err != nil {
-		return list
+func newWatches(root *os.Root, sources loaded, list []collected) *watches {
+	w := &watches{root: root, dirs: map[string]labmesh.Watch{}, modules: map[string][]string{}, objects: map[string][]string{}}
+	for name := range sources {
+		module := path.Base(strings.TrimSuffix(strings.TrimSuffix(name, ".py"), "/__init__"))
+		w.modules[module] = append(w.modules[module], name)
 	}
-	defer dir.Close()
-	w := watches{texts: map[string]string{}, files: map[string]*pyFile{}, of: map[string]labmesh.Watch{}}
-	near := map[string][]string{} // of each test file: itself, and the conftest.py above it
+	others := maps.Clone(sources)
 	for _, one := range list {
-		if near[one.File] == nil {
-			near[one.File] = append(conftestsOf(one.File), one.File)
+		delete(others, one.File)
+	}
+	for name, acts := range others {
+		if acts && path.Base(name) != "conftest.py" && w.all < labmesh.WatchSession {
+			w.all = max(w.all, w.read(name))
 		}
 	}
-	others := slices.DeleteFunc(slices.Clone(loaded), func(name string) bool { return near[name] != nil || path.Base(name) == "conftest.py" })
-	room := pySourcesMax
-	for _, name := range slices.Concat(append(slices.Collect(maps.Values(near)), others)...) {
-		if _, known := w.texts[name]; !known && room > 0 && strings.HasSuffix(name, ".py") {
-			w.texts[name] = pySource(dir, name)
-			room -= len(w.texts[name])
-		}
-	}
-	all := w.widest(others)
-	for i, one := range list {
-		list[i].Watch = max(all, w.widest(near[one.File]))
-	}
-	return list
+	return w
 }
 
-// widest is the widest check in some paths.
-func (w *watches) widest(names []string) (widest labmesh.Watch) {
-	for _, name := range names {
-		if _, known := w.of[name]; !known {
-			w.of[name] = w.in(name)
-		}
-		widest = max(widest, w.of[name])
-	}
-	return widest
+// of is the widest such check of a file.
+func (w *watches) of(name, text string, file *pyFile) labmesh.Watch {
+	return max(w.all, w.defined(text, file), w.in(path.Dir(name)))
 }
 
-func (w *watches) file(name string) *pyFile {
-	if w.files[name] == nil {
-		w.files[name] = readPython(w.texts[name], nil)
+func (w *watches) in(dir string) labmesh.Watch {
+	watch, known := w.dirs[dir]
+	if known {
+		return watch
 	}
-	return w.files[name]
+	if watch = w.read(path.Join(dir, "conftest.py")); path.Dir(dir) != dir {
+		watch = max(watch, w.in(path.Dir(dir)))
+	}
+	w.dirs[dir] = watch
+	return watch
 }
 
-// in is the widest check that a path defines or registers.
-func (w *watches) in(name string) (widest labmesh.Watch) {
-	text := w.texts[name]
+func (w *watches) read(name string) labmesh.Watch {
+	text := pySource(w.root, name)
+	return w.defined(text, readPython(text, nil))
+}
+
+// defined is the widest check that a file defines or registers.
+func (w *watches) defined(text string, file *pyFile) (widest labmesh.Watch) {
 	fixtures, later := map[string]labmesh.Watch{}, map[string]labmesh.Watch{}
 	if strings.Contains(text, "scope") {
 		for _, m := range pyShared.FindAllStringSubmatch(text, -1) {
@@ -88,20 +83,17 @@ func (w *watches) in(name string) (widest labmesh.Watch) {
 	}
 	if containsAny(text, "atexit.", "ModuleCleanup", "ClassCleanup") {
 		for _, m := range pyLater.FindAllStringSubmatch(text, -1) {
-			called := m[2][strings.LastIndex(m[2], ".")+1:]
-			later[called] = watchBy(strings.HasPrefix(m[1], "atexit"))
-			if called == "_exit" || called == "exit" {
+			name := m[2][strings.LastIndex(m[2], ".")+1:]
+			later[name] = watchBy(strings.HasPrefix(m[1], "atexit"))
+			if name == "_exit" || name == "exit" {
 				return labmesh.WatchSession
 			}
-			if later[called] > widest && w.functionObjects(called) {
-				widest = later[called]
+			if later[name] > widest && w.callsObjecting(file, []string{name + "("}) {
+				widest = later[name]
 			}
 		}
 	}
-	if len(fixtures)+len(later) == 0 && !containsAny(text, "def pytest_", "ownClass", "ownModule", "own_class", "own_module") {
-		return widest
-	}
-	for _, f := range w.file(name).functions {
+	for _, f := range file.functions {
 		watch, lines := later[f.name], f.lines
 		switch {
 		case strings.HasPrefix(f.name, "test"):
@@ -112,34 +104,39 @@ func (w *watches) in(name string) (widest labmesh.Watch) {
 		case fixtures[f.name] != labmesh.Unwatched:
 			watch, lines = fixtures[f.name], f.tearDown()
 		}
-		if watch > widest && slices.ContainsFunc(lines, w.objects) {
+		if watch > widest && (slices.ContainsFunc(lines, pyObjects.MatchString) || w.callsObjecting(file, lines)) {
 			widest = watch
 		}
 	}
 	return widest
 }
 
-// objects reports whether a line may fail the tests, itself or in a function that it calls.
-func (w *watches) objects(line string) bool {
-	return pyObjects.MatchString(line) || slices.ContainsFunc(pyCalls.FindAllStringSubmatch(line, -1), func(m []string) bool { return w.functionObjects(m[1]) })
-}
-
-// functionObjects reports whether a function of that name may fail the tests. Methods do not count: too many are called close.
-func (w *watches) functionObjects(function string) bool {
-	if w.defines == nil {
-		w.defines = map[string][]string{}
-		for name, text := range w.texts {
-			for _, rest := range strings.Split("\n"+text, "\ndef ")[1:] {
-				defined, _ := firstWord(rest)
-				w.defines[defined] = append(w.defines[defined], name)
+// callsObjecting reports whether some lines of a file call a function that may fail the tests: its own, or of a module that it imports.
+func (w *watches) callsObjecting(file *pyFile, lines []string) bool {
+	calls := pyCalls.FindAllStringSubmatch(strings.Join(lines, "\n"), -1)
+	if len(calls) == 0 {
+		return false
+	}
+	names := file.objecting()
+	for _, word := range unique(pyImported(file, " .,()")) {
+		for _, module := range w.modules[word] {
+			if _, known := w.objects[module]; !known {
+				w.objects[module] = readPython(pySource(w.root, module), nil).objecting()
 			}
+			names = append(names, w.objects[module]...)
 		}
 	}
-	return slices.ContainsFunc(w.defines[function], func(name string) bool {
-		return slices.ContainsFunc(w.file(name).functions, func(f *pyFunction) bool {
-			return f.name == function && slices.ContainsFunc(f.lines, pyObjects.MatchString)
-		})
-	})
+	return slices.ContainsFunc(calls, func(m []string) bool { return slices.Contains(names, m[1]) })
+}
+
+// objecting are the functions that may fail the tests. Methods do not count: too many are called close.
+func (p *pyFile) objecting() (names []string) {
+	for _, f := range p.functions {
+		if !strings.HasPrefix(f.name, "test") && !containsAny(f.signature, "self", "cls") && slices.ContainsFunc(f.lines, pyObjects.MatchString) {
+			names = append(names, strings.Clone(f.name)) // the text is not kept
+		}
+	}
+	return names
 }
 
 func watchBy(session bool) labmesh.Watch {

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/internal/must"
@@ -32,6 +33,7 @@ func TestChecksAfterTheTestsAreSeen(t *testing.T) {
 		fixture(`"session"`, "yield; all_closed()"):                                                  labmesh.WatchSession,
 		fixture(`"session"`, "yield; server.close()"):                                                labmesh.Unwatched,
 		"atexit.register(helpers.all_closed)":                                                        labmesh.WatchSession,
+		"def own(): assert not leaks()\ndef tearDownModule(): own()":                                 labmesh.WatchFile,
 		"atexit.register(helpers.stop)":                                                              labmesh.Unwatched,
 		"@atexit.register\ndef last():; os._exit(len(leaks()))":                                      labmesh.WatchSession,
 		"def tearDownModule():; server.stop()":                                                       labmesh.Unwatched,
@@ -43,9 +45,9 @@ func TestChecksAfterTheTestsAreSeen(t *testing.T) {
 		for _, in := range []string{"conftest.py", "a/b/test_a.py", "plugin.py"} {
 			root := t.TempDir()
 			must.Do(t, os.MkdirAll(filepath.Join(root, "a", "b"), 0o700))
-			must.Do(t, os.WriteFile(filepath.Join(root, in), []byte(strings.ReplaceAll(text, "; ", "\n    ")+"\n"), 0o600))
+			must.Do(t, os.WriteFile(filepath.Join(root, in), []byte("import helpers\n"+strings.ReplaceAll(text, "; ", "\n    ")+"\n"), 0o600))
 			must.Do(t, os.WriteFile(filepath.Join(root, "helpers.py"), []byte(helpers), 0o600))
-			list := watchedFiles(root, []string{in, "helpers.py"}, []collected{{File: "a/b/test_a.py"}, {File: "test_b.py"}})
+			list := chainedFiles(root, time.Now(), loaded{in: true, "helpers.py": false}, []collected{{File: "a/b/test_a.py"}, {File: "test_b.py"}})
 			if other := list[1].Watch; list[0].Watch != want || (other != labmesh.Unwatched) != (in != "a/b/test_a.py" && want != labmesh.Unwatched) {
 				t.Errorf("%q in %s: %d, and %d of another file, want %d", text, in, list[0].Watch, other, want)
 			}

@@ -18,7 +18,7 @@ import (
 type event struct {
 	Kind    string              `json:"e"`
 	ID      string              `json:"id"`
-	More    []string            `json:"more"` // items that were collected after that one, files that are tied, or sources that were loaded
+	More    []string            `json:"more"` // items that were collected after that one, or files that are tied
 	Of      string              `json:"of"`   // of a run that nobody has collected: the test that it repeats, else its own id
 	Text    string              `json:"text"`
 	Stops   string              `json:"stops"` // why the framework was told to run no more tests
@@ -29,6 +29,7 @@ type event struct {
 	Count   int                 `json:"count"`
 	Port    int                 `json:"port"`
 	Modules []string            `json:"modules"`
+	Loaded  loaded              `json:"loaded"`
 	Setups  starts              `json:"setups"` // at the end: what tests share took so long, by file or class; "" is the session
 	Ahead   []string            `json:"ahead"`  // which comes next, or has just begun; none at the end
 
@@ -120,7 +121,7 @@ type found struct {
 	python     string // its version, among the names of what the machine has
 	lacks      string // what each failure ends in, where that is too old, or pytest lacks an option
 	imported   []string
-	loaded     []string // the sources of the project among its modules
+	loaded     loaded
 	unrun      []string
 	deselected int
 	importing  string // the file at hand
@@ -201,8 +202,8 @@ func (s *session) line(line []byte) {
 		s.found.runsOn(e.Minor, s.c.a)
 	case kindModules:
 		s.found.modules = append(e.Modules, s.found.modules...)
-		s.found.loaded = e.More // the last has them
 		s.found.lacks += e.Text
+		s.found.loaded = e.Loaded // the last has them
 	case kindCollected:
 		s.found.importing, s.found.whole, s.ahead = "", true, e.Ahead
 		s.c.turn.collected(skippedOf(&s.found, &s.plan), s.found.listed && len(s.found.broken) == 0) // else it has not seen all marks

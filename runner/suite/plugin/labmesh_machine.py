@@ -10,6 +10,7 @@ if TYPE_CHECKING:
 
 MODULES_MAX = 10000
 LOADED_MAX = 3000  # events.go reads lines of 1 MiB
+FOR_TESTS = ("atexit", "pytest", "fixture", "unittest", "TestCase", "pytest_sessionfinish", "pytest_terminal_summary", "pytest_unconfigure")
 
 
 def modules(root: str) -> "list[str]":
@@ -22,24 +23,25 @@ def modules(root: str) -> "list[str]":
     return sorted(names)[:MODULES_MAX]
 
 
-def imported() -> "dict[str, str]":
-    """The files of the modules that were imported, by their names."""
-    files = {}
+def imported() -> "dict[str, tuple[str, bool]]":
+    """The modules that were imported, by their names: the file of each, and whether it knows of tests or exit handlers."""
+    found = {}
     for name, module in list(sys.modules.items()):
         with contextlib.suppress(Exception):  # anything may be there
-            files[name] = "" + object.__getattribute__(module, "__dict__")["__file__"]  # a lazy one stays so
-    return files
+            names = object.__getattribute__(module, "__dict__")  # a lazy one stays so
+            found[name] = "" + names["__file__"], any(sign in names for sign in FOR_TESTS)
+    return found
 
 
-def loaded(root: str) -> "list[str]":
-    """The sources of the suite at root that were imported. pywatched.go looks into them."""
+def loaded(root: str) -> "dict[str, bool]":
+    """The sources of the suite at root that were imported, and whether each may act after the tests. pywatched.go looks into them."""
     top = os.path.join(root, "")
-    return [file[len(top):] for file in imported().values() if file.startswith(top) and file.endswith(".py")][:LOADED_MAX]
+    return dict([(file[len(top):], acts) for file, acts in imported().values() if file.startswith(top) and file.endswith(".py")][:LOADED_MAX])
 
 
 def built(root: str) -> "list[str]":
     """The modules of the suite at root that were imported, and that another worker may lack: they are compiled, or an installation adds them."""
-    files = imported()
+    files = {name: file for name, (file, _) in imported().items()}
     sent = {name for name, file in files.items() if file.startswith(os.path.join(root, ""))}
     return [name for name, file in files.items() if name.partition(".")[0] in sent and (name not in sent or file.endswith(".so"))][:MODULES_MAX]
 

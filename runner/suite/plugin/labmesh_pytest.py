@@ -560,7 +560,7 @@ def hooks(pytest, plugin, typed, seat, needs, cover, machine):
                 settle_names(session.items, plugin, pytest.File)
                 plugin.chance.unshuffle(session.items, plugin.id_of)
                 plugin.say_words(machine.Vocabulary(session.config, pytest.__version__), session.items)
-                plugin.events.write("modules", modules=machine.built(plugin.helpers.here), more=machine.loaded(plugin.helpers.here))
+                plugin.events.write("modules", modules=machine.built(plugin.helpers.here), loaded=machine.loaded(plugin.helpers.here))
                 plugin.needs = needs.Needs(session.config)
                 plugin.needs.know(session.items)
                 wanted = [item for item in session.items if plugin.want is None or plugin.id_of(item) in plugin.want]

@@ -244,7 +244,7 @@ def main():
             if not share or helpers.in_share(share, entry.name):
                 events.write("item", id=entry.name)
                 tests.append(entry)
-        events.write("modules", modules=machine.built(helpers.here), more=machine.loaded(helpers.here))
+        events.write("modules", modules=machine.built(helpers.here), loaded=machine.loaded(helpers.here))
     else:
         every = list(collect(plan, events, opts))
         for at, name in helpers.find_by_place(plan.get("places") or {}, [entry.name for entry in every]).items():
