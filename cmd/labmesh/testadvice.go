@@ -31,10 +31,13 @@ func (p *page) parted(faults []suite.Fault) {
 	p.advise("other " + others + " ran tests that are before " + printable(r.Case.ID) + " in its " + file + ". If it needs them: --together file")
 }
 
+// split reports whether --shards 1 would change anything: a retry or a lost worker makes several chunks with it too.
+func (p *page) split() bool { return len(p.rep.Ran) > 1 && !p.inOne }
+
 // crowded says what helps where tests seem to have got in one another's way.
 func (p *page) crowded(faults []suite.Fault) {
 	for _, f := range faults {
-		if what := contested(f.Reason, f.Cases[0].Last().Message); what != "" && len(p.rep.Ran) > 1 {
+		if what := contested(f.Reason, f.Cases[0].Last().Message); what != "" && p.split() {
 			p.advise("if tests that run at the same time share " + printable(what) + ": --exclusive runs one at a time on each worker, --shards 1 on all together")
 			return
 		}
@@ -47,7 +50,7 @@ func (p *page) partial(faults []suite.Fault) {
 		first := f.Cases[0]
 		return first.Case.ID == string(suiterun.Pytest) && strings.Contains(f.Reason, "after the last") || strings.HasSuffix(junit.SharedTearDown(first.Last().Message), " of the session")
 	}
-	if len(p.rep.Ran) > 1 && slices.ContainsFunc(faults, atEnd) {
+	if p.split() && slices.ContainsFunc(faults, atEnd) {
 		p.advise("each interpreter ran a part of the tests. If the end of the session counts on all of them: --shards 1")
 	}
 }

@@ -50,12 +50,12 @@ func TestAnErrorAtTheEndOfAPartOfTheSuiteHasAHint(t *testing.T) {
 	for _, c := range []struct {
 		id, message string
 		ran         int
-		want        bool
+		inOne, want bool
 	}{
-		{"pytest", "", 2, true}, {"pytest", "", 1, false},
-		{"test_a.py::test_a", "in teardown: fixture db of the session\n", 2, true}, {"test_a.py::test_a", "in teardown: fixture db of test_a.py\n", 2, false},
+		{"pytest", "", 2, false, true}, {"pytest", "", 1, false, false}, {"pytest", "", 2, true, false},
+		{"test_a.py::test_a", "in teardown: fixture db of the session\n", 2, false, true}, {"test_a.py::test_a", "in teardown: fixture db of test_a.py\n", 2, false, false},
 	} {
-		p := page{a: &app{noColor: true}, rep: &suiterun.Report{Ran: make([]suiterun.Ran, c.ran)}}
+		p := page{a: &app{noColor: true}, inOne: c.inOne, rep: &suiterun.Report{Ran: make([]suiterun.Ran, c.ran)}}
 		p.partial([]suite.Fault{{Reason: "after the last of its tests it failed: exit code 1", Cases: []*suite.Result{{Case: suite.Case{ID: c.id}, Runs: []suite.Run{{TestCase: labmesh.TestCase{Message: c.message}}}}}}})
 		if strings.Contains(p.String(), "--shards 1") != c.want {
 			t.Errorf("%+v: %q", c, p.String())

@@ -34,7 +34,7 @@ func (r *testRun) report(rep *suiterun.Report, ok bool, files []brought, covered
 		out.OK, out.Artifacts, out.Coverage, out.Warnings = ok, files, covered.percent(), warnings
 		return a.printJSON(out)
 	}
-	page := page{a: a, rep: rep, width: columns(a.out), hints: newHinter(&f.ship, r.stays)}
+	page := page{a: a, rep: rep, inOne: f.shards == "1", width: columns(a.out), hints: newHinter(&f.ship, r.stays)}
 	page.hints.has, page.hints.finds, page.hints.brings = r.here, r.finds, len(f.artifacts) > 0
 	page.hints.has.there, page.hints.sent = rep.Had, p.Sent()
 	bad := suite.Faults(rep.Results, (*suite.Result).Bad)
@@ -80,6 +80,7 @@ type page struct {
 	a     *app
 	rep   *suiterun.Report
 	width int // of the terminal; 0 where it is none
+	inOne bool // the suite was to run in one piece
 	hints *hinter
 }
 
