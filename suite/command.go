@@ -6,10 +6,12 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/estimate"
+	"github.com/labmesh/labmesh/junit"
 )
 
 // A command runs each file as one: which tests that has is known afterwards.
@@ -191,4 +193,9 @@ func silent(it *item, c *chunk, src Source, end End) Run {
 		run.Verdict, run.Message = labmesh.TestError, cmp.Or(end.Error, run.Message)
 	}
 	return run
+}
+
+// NoneChosen reports whether there are results, and all are of runs that had no test to run.
+func NoneChosen(results []Result) bool {
+	return len(results) > 0 && !slices.ContainsFunc(results, func(r Result) bool { return !strings.Contains(r.Last().Message, junit.NoneChosen) })
 }

@@ -262,7 +262,7 @@ type testPlan struct {
 	settings detect.Settings // of pytest
 	appended bool            // its command ends with arguments that came after --
 	setUps   []string        // files that were named, and are in its command instead
-	hooked   string          // see [detect.Suite.SetUps]
+	hooked   string          // see [detect.SetUps]
 }
 
 // plan finds out what is to be run, and how.

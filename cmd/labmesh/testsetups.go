@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/labmesh/labmesh/cmd/labmesh/detect"
 )
 
 // bareFiles is where a shell takes the files as words of their own.
@@ -12,7 +14,7 @@ var bareFiles = regexp.MustCompile(`\s\{files\}($|[\s;&|>)])`)
 // shareSetUps moves the files that set up all others from those that are shared out into the command, so that each run has them.
 func (p *testPlan) shareSetUps() {
 	const files = "{files}"
-	setUps, hooked := p.SetUps()
+	setUps, hooked := detect.SetUps(p.Root, p.Command, p.Files)
 	line := strings.Join(p.Command, " ")
 	if strings.Count(line, files) != 1 {
 		return

@@ -17,7 +17,6 @@ import (
 
 	"github.com/labmesh/labmesh"
 	"github.com/labmesh/labmesh/api"
-	"github.com/labmesh/labmesh/junit"
 	"github.com/labmesh/labmesh/suite"
 )
 
@@ -201,6 +200,5 @@ func (r *Report) OnlySkippedFiles() bool {
 
 // NoneChosen reports whether each run of the command of a whole suite has failed since it had no test to run.
 func (r *Report) NoneChosen() bool {
-	return r.Framework == Command && !r.Part && r.OK() && len(r.Results) > 0 &&
-		!slices.ContainsFunc(r.Results, func(one suite.Result) bool { return !strings.Contains(one.Last().Message, junit.NoneChosen) })
+	return r.Framework == Command && !r.Part && r.OK() && suite.NoneChosen(r.Results)
 }

@@ -16,14 +16,14 @@ var (
 	setsGlobal = regexp.MustCompile(`(?m)^(global(This)?\.\w+ ?=|process\.env\.\w+ ?=|(chai|require\(.chai.\))\.(use|should)\(|jasmine\.)`)
 )
 
-// SetUps are those files of a command that seem to be there for the tests of the others, and have none. Hooked is the first with tests
+// SetUps are those files of a command, below root, that seem to be there for the tests of the others, and have none. Hooked is the first with tests
 // whose hooks count for all files; "" where there is none.
-func (p *Suite) SetUps() (setUps []string, hooked string) {
-	if len(p.Files) < 2 || !oneProcess.MatchString(strings.Join(p.Command, " ")) {
+func SetUps(root string, command, files []string) (setUps []string, hooked string) {
+	if len(files) < 2 || !oneProcess.MatchString(strings.Join(command, " ")) {
 		return nil, ""
 	}
-	for _, file := range p.Files {
-		text := head(filepath.Join(p.Root, file))
+	for _, file := range files {
+		text := head(filepath.Join(root, file))
 		switch hooks := rootHook.Match(text); {
 		case !hooks && !setsGlobal.Match(text):
 		case !describes.Match(text) && !slices.Contains(setUps, file):
