@@ -79,7 +79,7 @@ type page struct {
 	strings.Builder
 	a     *app
 	rep   *suiterun.Report
-	width int // of the terminal; 0 where it is none
+	width int  // of the terminal; 0 where it is none
 	inOne bool // the suite was to run in one piece
 	hints *hinter
 }

@@ -49,6 +49,6 @@ func (r *testRun) noteSetUps() {
 		r.a.note("labmesh: each run of the command has what sets up the tests: %s", printable(strings.Join(r.p.setUps, ", ")))
 	}
 	if r.p.hooked != "" {
-		r.a.note("labmesh: the hooks at the top of %s count only for the files of its run. If all need them, put them into a file without tests", printable(r.p.hooked))
+		r.a.note("labmesh: the hooks at the top of %s count only for the files of its run. If all need them, name a file with only these in the command", printable(r.p.hooked))
 	}
 }

@@ -14,7 +14,7 @@ func TestEachRunOfACommandHasTheFilesThatSetUpAll(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for name, text := range map[string]string{
 		"a.js":         "process.env.A = '1'\ndescribe('a', () => {\n  afterEach(check)\n  it('x', () => {})\n})\n",
-		"made.js":      "require('./shared')('sqlite')\n",
+		"made.js":      "process.env.DB = 'sqlite'\nrequire('./shared')()\n",
 		"hooked.js":    "beforeEach(reset)\nit.skip('x', () => {})\n",
 		"my hooks.js":  "// for each test of the suite\nafterEach(() => assert(!leaks()))\n",
 		"globals.js":   "global.expect = require('chai').expect\n",
