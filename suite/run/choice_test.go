@@ -79,7 +79,7 @@ func TestFailuresCountForTheFilesThatAReportCallsOtherwise(t *testing.T) {
 	for want, last := range map[string]map[suiteCase]lastRun{
 		"t/a.js":        {{file: "a.js"}: failed, {file: "t/a.js"}: {at: 5}, {file: "b.js"}: passed, {file: "u/c.js"}: failed},
 		"t/b.js":        {{file: "b.js"}: passed, {file: "t/b.js"}: failedBefore},
-		"t/b.js t/c.js": {{file: "t/a.js"}: passed, {file: "t/b.js"}: {at: 5}, {file: "pay.Cart"}: failed},
+		"t/b.js t/c.js": {{file: "t/a.js"}: {at: 10, suite: "another"}, {file: "t/b.js"}: {at: 5}, {file: "pay.Cart"}: failed},
 		"":              {{file: "t/a.js"}: passed, {file: "pay.Cart"}: passed, {file: "a.js"}: failedBefore},
 	} {
 		p := past{last: last}

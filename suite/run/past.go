@@ -24,6 +24,7 @@ type past struct {
 type lastRun struct {
 	failed bool
 	at     float64 // seconds since 1970
+	suite  string
 }
 
 // suiteCase is a test as the ledger has it.
@@ -46,7 +47,7 @@ func (p *past) of(c *suite.Case) (failed, known bool) {
 }
 
 // attribute gives the files of a command what their reports have called otherwise. Playwright names a file by the end of its path.
-// A failure under another name, as that of a class, may be of any file that has not run since.
+// A failure under another name, as that of a class, may be of any file that has not run in a later suite.
 func (p *past) attribute(files []suite.Case) {
 	given, kinds := map[string]bool{}, map[string]bool{}
 	for _, f := range files {
@@ -70,7 +71,7 @@ func (p *past) attribute(files []suite.Case) {
 				own = last
 			}
 		}
-		if stray.at > own.at {
+		if stray.at > own.at || stray.failed && stray.suite == own.suite {
 			own = stray
 		}
 		if own.at > 0 {
@@ -84,7 +85,7 @@ const (
 	pastRuns = `SELECT any_value(t.labels->>'branch'), any_value(t.submitted_by), suite, epoch(now()::TIMESTAMP) - epoch(max(time)) AS ago
 FROM (SELECT task_id, suite, max(time) AS time FROM test_results WHERE suite IS NOT NULL AND %s GROUP BY ALL)
 JOIN distributed_tasks AS t USING (task_id) WHERE %s GROUP BY suite ORDER BY ago`
-	pastCases = `SELECT file, name, coalesce(parameters, ''), arg_max(verdict, id), epoch(arg_max(time, id))
+	pastCases = `SELECT file, name, coalesce(parameters, ''), arg_max(verdict, id), epoch(arg_max(time, id)), arg_max(suite, id)
 FROM test_results WHERE suite IS NOT NULL AND %s
   AND NOT (try > 1 AND verdict IN ('skipped', 'xfailed')) -- the failure before it stands
 GROUP BY file, name, parameters%s ORDER BY ALL`
@@ -150,11 +151,11 @@ func (e *earlierRuns) readLast(to map[suiteCase]lastRun, only string) error {
 	}
 	reply, err := e.rows(e.work, fmt.Sprintf(pastCases, e.cfg.earlier()+only, newest))
 	for _, row := range reply.Rows {
-		if len(row) == 5 {
-			one, last := suiteCase{asText(row[0]), asText(row[1]), asText(row[2])}, lastRun{labmesh.TestVerdict(asText(row[3])).Bad(), asNumber(row[4])}
+		if len(row) == 6 {
+			one, last := suiteCase{asText(row[0]), asText(row[1]), asText(row[2])}, lastRun{labmesh.TestVerdict(asText(row[3])).Bad(), asNumber(row[4]), asText(row[5])}
 			if to[one] = last; e.cfg.Framework == Command { // there a file is a case
 				whole := suiteCase{file: one.file}
-				to[whole] = lastRun{to[whole].failed || last.failed, last.at}
+				to[whole] = lastRun{to[whole].failed || last.failed, last.at, last.suite}
 			}
 			if !last.failed {
 				continue

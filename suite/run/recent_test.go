@@ -205,3 +205,18 @@ func TestASubtestThatFailedByItselfCountsForItsTest(t *testing.T) {
 		}
 	}
 }
+
+// TestAFailureOfNoFileCountsForAllOfItsSuite: so has Mocha that of a root hook, and the file at fault may pass more tests after it.
+func TestAFailureOfNoFileCountsForAllOfItsSuite(t *testing.T) {
+	t.Parallel()
+	l := oldRuns(t, "main")
+	l.cfg.Tests = Tests{Framework: Command, Files: []string{"a.js", "b.js"}}
+	must.Get(l.cfg.Mesh.(oldMesh).db.Exec(`DELETE FROM test_results;
+INSERT INTO test_results SELECT id, 's' || day, 't' || day, 1, 'w1', 'junit', file, 'x', NULL, verdict, 1, now()::TIMESTAMP - to_days(day) + to_seconds(id)
+FROM (VALUES (1, 2, 'undefined', 'failed'), (2, 2, 'a.js', 'passed'), (3, 2, 'b.js', 'passed'), (4, 1, 'b.js', 'passed')) AS runs(id, day, file, verdict)`))(t)
+	files := []suite.Case{{File: "a.js"}, {File: "b.js"}}
+	p := must.Get(l.past(files))(t)
+	if got := (&Choice{LastFailed: true, OrNone: true}).pick(files, &p, ""); len(got) != 1 || got[0].File != "a.js" {
+		t.Errorf("%+v have failed last, by %s", got, p.runs)
+	}
+}

@@ -68,7 +68,7 @@ func (u *unlike) addFile(file string) {
 		id := fmt.Sprintf("%s::test_%c", file, 'g'+i)
 		if ids, u.want[id] = append(ids, id), labmesh.TestPassed; u.dice.IntN(8) == 0 {
 			u.want[id] = labmesh.TestFailed
-			u.failedLast = append(u.failedLast, []any{file, id[len(file)+2:], "", "failed", 1.0})
+			u.failedLast = append(u.failedLast, []any{file, id[len(file)+2:], "", "failed", 1.0, "before"})
 		}
 	}
 	able, from := u.dice.IntN(len(u.workers)), u.dice.IntN(len(ids))
