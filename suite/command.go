@@ -186,16 +186,26 @@ func (v *verdicts) mend(failed []*item, c *chunk, src Source) {
 	}
 }
 
+const noResult = "no result of a test was found in what it wrote"
+
 // silent is the run of a file that yielded no test: it is a case itself.
 func silent(it *item, c *chunk, src Source, end End) Run {
-	run := Run{TestCase: labmesh.TestCase{File: it.Case.File, Name: it.Case.Name, Verdict: labmesh.TestSkipped, Message: "no result of a test was found in what it wrote", Try: c.Try}, Source: src}
+	run := Run{TestCase: labmesh.TestCase{File: it.Case.File, Name: it.Case.Name, Verdict: labmesh.TestSkipped, Message: noResult, Try: c.Try}, Source: src}
 	if !end.OK && c.seen == 0 { // else the failure was another file's
 		run.Verdict, run.Message = labmesh.TestError, cmp.Or(end.Error, run.Message)
 	}
 	return run
 }
 
-// NoneChosen reports whether there are results, and all are of runs that had no test to run.
-func NoneChosen(results []Result) bool {
-	return len(results) > 0 && !slices.ContainsFunc(results, func(r Result) bool { return !strings.Contains(r.Last().Message, junit.NoneChosen) })
+// NoneChosen reports whether runs have failed for having no test to run, and no other run had one.
+func NoneChosen(results []Result) (none bool) {
+	for i := range results {
+		switch message := results[i].Last().Message; {
+		case strings.Contains(message, junit.NoneChosen):
+			none = true
+		case message != noResult:
+			return false
+		}
+	}
+	return none
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/labmesh/labmesh"
+	"github.com/labmesh/labmesh/junit"
 	"github.com/labmesh/labmesh/suite"
 )
 
@@ -253,6 +254,21 @@ func TestACommandThatRunsMoreFilesThanItIsGiven(t *testing.T) {
 		c.opts.Wider = true
 		if got, _ := played(t, files, c.opts, "junit", c.chunks...); got != c.want {
 			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
+// TestASuiteHasNoTestToRunWhereNoRunHadOne: Bun fails for a filter that matches nothing, but not for a file without any test.
+func TestASuiteHasNoTestToRunWhereNoRunHadOne(t *testing.T) {
+	t.Parallel()
+	const none, empty = junit.NoneChosen, "no result of a test was found in what it wrote"
+	for messages, want := range map[[2]string]bool{{none, "no numpy\n" + none}: true, {empty, none}: true, {none, "no GPU"}: false, {empty, empty}: false} {
+		var results []suite.Result
+		for _, message := range messages {
+			results = append(results, suite.Result{Runs: []suite.Run{{TestCase: labmesh.TestCase{Verdict: labmesh.TestSkipped, Message: message}}}})
+		}
+		if suite.NoneChosen(results) != want {
+			t.Errorf("%q: want %t", messages, want)
 		}
 	}
 }

@@ -20,6 +20,7 @@ type noneChosen struct {
 	command    string // a pattern that is in its command
 	printed    string // and one that is in what it prints
 	unreported bool   // it writes no report
+	patterns   bool   // it takes its files as regular expressions, and may not find one with such a sign in its name
 }
 
 var noneChosenBy = []noneChosen{
@@ -33,7 +34,7 @@ var noneChosenBy = []noneChosen{
 	{code: 1, printed: `(?ms)^(All examples were filtered out|No examples found\.)$.*^0 examples, 0 failures$`}, // RSpec
 	{code: 1, command: `\bmocha\b.* --fail-zero\b`, printed: `^\s*$`},
 	// Playwright says the same below the error of a file, and of files that its configuration leaves out for the path of their copy.
-	{code: 1, command: ` (--grep|--project|-[gG]\b)`, printed: `^\s*Error: No tests found\.?(\s+(Make sure|You may need) .*)*\s*$`},
+	{code: 1, command: ` (--grep|-[gG]\b)`, patterns: true, printed: `^\s*Error: No tests found\.?(\s+(Make sure|You may need) .*)*\s*$`},
 }
 
 // foundNone reports whether the run has failed only since its part of the files has no test to run. Its verdicts then say
@@ -47,7 +48,7 @@ func (c *commandRun) foundNone(exit process.Exit) bool {
 	at := slices.IndexFunc(noneChosenBy, func(n noneChosen) bool {
 		return n.code == exit.Code && regexp.MustCompile(n.command).MatchString(command) && regexp.MustCompile(n.printed).MatchString(printed)
 	})
-	if at < 0 {
+	if at < 0 || noneChosenBy[at].patterns && strings.ContainsAny(strings.Join(c.files, ""), `\^$|?*+()[]{}`) {
 		return false
 	}
 	kept, err := c.keepReport()

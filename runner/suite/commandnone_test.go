@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"strings"
@@ -18,6 +19,7 @@ type ender struct {
 	Machine
 	code            int
 	printed, report string
+	file            string // "a" without one
 }
 
 func (m ender) Launch(_ context.Context, a worker.Attempt, p worker.Program) (process.Exit, error) {
@@ -28,7 +30,7 @@ func (m ender) Launch(_ context.Context, a worker.Attempt, p worker.Program) (pr
 // runs has it run a command on one file, of a suite with others or without.
 func (m ender) runs(t *testing.T, command string, others bool) (labmesh.Outcome, []labmesh.TestCase) {
 	t.Helper()
-	ch, cases := quietIn(t, t.TempDir(), Config{Command: append(strings.Fields(command), "{files}", "{junit}"), Files: []string{"a"}, Others: others})
+	ch, cases := quietIn(t, t.TempDir(), Config{Command: append(strings.Fields(command), "{files}", "{junit}"), Files: []string{cmp.Or(m.file, "a")}, Others: others})
 	must.Do(t, ch.a.Share(ownDir))
 	ch.m, ch.starts = m, starts{}
 	o := must.Get(ch.command(t.Context()))(t)
@@ -82,8 +84,9 @@ func TestARunWithoutATestToRunIsNoFailureOfItsFiles(t *testing.T) {
 		{"pytest", ender{code: 5, report: "<testsuite><testcase"}, false},
 		{"robot --no-such", ender{code: 252, printed: "[ ERROR ] option --no-such not recognized\n"}, false},
 		{"bun test -t smoke", ender{code: 1, printed: "# Unhandled error between tests\nerror: boom\n" + bun, report: empty}, false},
+		{"playwright test --grep smoke", ender{code: 1, printed: playwright, report: empty, file: "(auth)/a.spec.js"}, false},
 		{"npx mocha", ender{code: 1, report: empty}, false},
-		{"playwright test", ender{code: 1, printed: playwright, report: empty}, false},
+		{"playwright test --project chromium", ender{code: 1, printed: playwright, report: empty}, false},
 		{"playwright test --grep smoke", ender{code: 1, printed: "'boom'\n\n" + playwright, report: empty}, false},
 	} {
 		for _, others := range []bool{true, false} {

@@ -198,7 +198,7 @@ func (r *Report) OnlySkippedFiles() bool {
 		})
 }
 
-// NoneChosen reports whether each run of the command of a whole suite has failed since it had no test to run.
+// NoneChosen reports whether the command of a whole suite has failed since it had no test to run: see [suite.NoneChosen].
 func (r *Report) NoneChosen() bool {
 	return r.Framework == Command && !r.Part && r.OK() && suite.NoneChosen(r.Results)
 }
